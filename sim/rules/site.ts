@@ -250,7 +250,12 @@ export class Site {
           },
           queries.reduce((sumMs, query) => sumMs + script.durationMsOf(query), 0),
         ),
-      read: (searches) => step(() => searches.map(this.#sightOf(machine).read)),
+      read: (searches) =>
+        step(() =>
+          searches.map((search) =>
+            search.isOfOwnCopy ? this.read(search, [machine]) : this.#sightOf(machine).read(search),
+          ),
+        ),
       // Each sample has its own way, so a write that is cut off leaves a part.
       append: async (samples) => {
         const stored = await Promise.all(samples.map((sample) => step(() => this.#store(machine, sample))));

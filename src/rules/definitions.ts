@@ -66,7 +66,12 @@ export const withGlobal = (definition: GroupDefinition, global: GlobalSettings, 
   externalLabels: global.externalLabels,
 });
 
-const hashOf = (place: GroupPlace): number => Number.parseInt(hashText(groupDocumentName(place)).slice(0, 8), 16);
+const hashes = new WeakMap<GroupPlace, number>();
+
+function hashOf(place: GroupPlace): number {
+  if (!hashes.has(place)) hashes.set(place, Number.parseInt(hashText(groupDocumentName(place)).slice(0, 8), 16));
+  return hashes.get(place) as number;
+}
 
 /** Its owners evaluate the group. */
 export const partitionOf = (place: GroupPlace): number => hashOf(place) % partitionsCount;

@@ -21,6 +21,8 @@ export interface SlotTerms {
   readonly slotMs: number;
   /** True while senders may still be catching up. */
   readonly isRecovering: boolean;
+  /** If it is given, it gets the completions that tell nothing new, for the caller's next write. */
+  readonly unhurried?: RuleSample[];
   notify(notices: readonly AlertNotice[]): Promise<Delivery>;
 }
 
@@ -40,6 +42,8 @@ interface Step {
   readonly samples: readonly RuleSample[];
   readonly state?: RuleState;
   readonly resultsCount: number;
+  /** True if it has neither series nor alerts, and had none at the slot before. Any node finds that state without its completion. */
+  readonly isIdle?: boolean;
   error: string;
 }
 
@@ -183,6 +187,10 @@ export class GroupEvaluator {
       };
       return { rule, samples, state, resultsCount: [...before.alerts.values()].filter(isActive).length, error };
     }
+    const isUsualTurn = (): boolean =>
+      before === this.#states.get(rule.id) && before.timeMs === timeMs - group.intervalMs;
+    if (result.samples.length + unended.length + before.alerts.size === 0 && isUsualTurn())
+      return { rule, samples: [], state: { ...before, timeMs }, resultsCount: 0, error: '', isIdle: true };
     const stepOf = (
       samples: readonly RuleSample[],
       resultsCount: number,
@@ -207,8 +215,7 @@ export class GroupEvaluator {
       : await withMovedAlerts({ group, rule, timeMs, before, seen, groups: this.#allGroups() }, this.#ports);
     const last = await confirmed(group, rule, known, seen, terms, this.#ports);
     const next = nextAlerts(rule, last, seen, slotMs, isRecovering || result.mayLackSamples);
-    const isUsualTurn = before === this.#states.get(rule.id) && before.timeMs === timeMs - group.intervalMs;
-    const alerts = isUsualTurn ? next : await agreed(group, rule, next, slotMs, this.#ports);
+    const alerts = isUsualTurn() ? next : await agreed(group, rule, next, slotMs, this.#ports);
     const activeCount = [...alerts.values()].filter(isActive).length;
     // As in Prometheus, a rule above its limit forgets its alerts. The completion of 0 tells other nodes.
     const excess = overLimit(group.limit, activeCount, 'alerts') ?? this.#ports.room?.demandAlerts(group, rule, alerts);
@@ -253,6 +260,10 @@ export class GroupEvaluator {
     const completions = steps.flatMap(({ rule, state, resultsCount }) =>
       state ? completionOf(group, rule.id, state.timeMs, resultsCount) : [],
     );
+    if (terms.unhurried && steps.every(({ isIdle }) => isIdle)) {
+      terms.unhurried.push(...completions);
+      return true;
+    }
     const rules = steps.flatMap(({ rule, state }) => (state && rule.kind === 'alerting' ? rule : []));
     const [areActiveSent] = await Promise.all([
       this.#send(group, rules, terms, isActive),

@@ -47,14 +47,15 @@ export class OpenSeries {
     });
     const searches = open.map(({ rule, timeMs }) => ({ id: rule.id, fromMs: timeMs + 1 }));
     const completions = await completionsOf(group, searches, clock.nowMs(), ports);
-    for (const [index, { rule, outputs }] of open.entries()) {
+    for (const [index, { rule, outputs, timeMs }] of open.entries()) {
       const nextMs = completions[index]?.[0]?.timeMs;
       if (nextMs !== undefined) {
         const next = await seriesAt(group, rule, nextMs, ports).finally(() => room?.settle(group, rule, undefined));
         const ends = endsOf(outputs, next, nextMs);
         if (ends.length > 0) await storage.append(ends);
       }
-      this.forget(rule.id);
+      // The completion of a rule without results may come after that of its slot.
+      if (nextMs !== undefined || storedMs - timeMs > 2 * group.intervalMs) this.forget(rule.id);
     }
   }
 }

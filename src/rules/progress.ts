@@ -1,7 +1,7 @@
 // The *progress* of a group says which owner has done which slot. It is the series `timbala_rule_group_slot`, with one sample at each
 // slot. Of two values for one timestamp the larger stays, so later stages have larger values.
 import { fallBackTo, secondMs } from '../base/index.ts';
-import type { RuleStorage } from './contracts.ts';
+import type { RuleSample, RuleStorage } from './contracts.ts';
 import { type RuleGroup, slotName } from './definitions.ts';
 import { labelsOfGroup } from './stored-state.ts';
 
@@ -24,17 +24,19 @@ export type SlotProgress =
 export const isStored = (entry: SlotProgress | undefined): boolean =>
   entry !== undefined && (entry.stage === 'done' || stages[entry.stage] >= stages.early);
 
+/** `beside`: samples that share the write. */
 export async function writeProgress(
   storage: RuleStorage,
   group: RuleGroup,
   timeMs: number,
   entry: SlotProgress,
+  beside: readonly RuleSample[] = [],
 ): Promise<void> {
   const value =
     entry.stage === 'done'
       ? Math.max(1, Math.round(entry.durationMs)) / secondMs
       : base + entry.rank + stages[entry.stage];
-  await storage.append([{ labels: labelsOfGroup(slotName, group), timeMs, value }]);
+  await storage.append([...beside, { labels: labelsOfGroup(slotName, group), timeMs, value }]);
 }
 
 /** What an owner tells the others during one evaluation. If such a write fails, the next owner evaluates too, which does no harm. */
@@ -50,8 +52,9 @@ export class Claims {
     this.#newestMs = slotMs;
   }
 
+  /** Claims the slot, unless it or a later one is claimed. */
   begin(): void {
-    this.#told = this.#tell(this.#newestMs, 'begun');
+    this.#told ??= this.#tell(this.#newestMs, 'begun');
   }
 
   /** Claims a later slot. A claim also shows that there was no outage, so it needs the one before to be acknowledged. Never rejects. */
@@ -73,8 +76,9 @@ export async function readProgress(
   group: RuleGroup,
   fromMs: number,
   toMs: number,
+  isOfOwnCopy = false,
 ): Promise<Map<number, SlotProgress>> {
-  const [samples = []] = await storage.read([{ labels: labelsOfGroup(slotName, group), fromMs, toMs }]);
+  const [samples = []] = await storage.read([{ labels: labelsOfGroup(slotName, group), fromMs, toMs, isOfOwnCopy }]);
   return new Map(samples.map(({ timeMs, value }) => [timeMs, entryOf(value)]));
 }
 

@@ -5,11 +5,11 @@
 // has taken longer than the interval, goes on with the newest slot, and leaves the others to CatchUp. While an evaluation lasts, the node
 // *claims* the slots that pass, so that the other owners wait, and it keeps sending the alerts that fire.
 import { dayMs, errorMessage, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
-import type { Timer } from '../ports/index.ts';
+import { onNextTick, type Timer } from '../ports/index.ts';
 import type { Duty, RulePorts } from './ports.ts';
 import { type SlotProgress, Claims, isStored, noRank, readProgress, writeProgress } from './progress.ts';
 import { CatchUp, outageMsMin } from './catch-up.ts';
-import type { AlertNotice, Delivery } from './contracts.ts';
+import type { AlertNotice, Delivery, RuleSample } from './contracts.ts';
 import { partitionOf, type Rule, type RuleGroup, slotsOf } from './definitions.ts';
 import { GroupEvaluator } from './evaluator.ts';
 import { lookBackMs } from './stored-state.ts';
@@ -138,7 +138,7 @@ export class GroupRunner {
     const { clock } = this.#ports;
     const [group, work, nowMs] = [this.#group, this.#work, clock.nowMs()];
     this.#notePause();
-    this.#heartbeat = { atMs: nowMs, timer: clock.setTimer(heartbeatMs, () => this.#beat()) };
+    this.#heartbeat = { atMs: nowMs, timer: onNextTick(clock, heartbeatMs, () => this.#beat()) };
     if (!work || nowMs - work.sinceMs > busyMsMaxOf(group)) return;
     void this.#claim(nowMs - work.sinceMs > claimedMsMaxOf(group, this.#usualMs));
     if (work.isSending || nowMs - work.sinceMs < heartbeatMs) return;
@@ -279,6 +279,12 @@ export class GroupRunner {
   /** If there is nothing recent, an older entry tells a long outage from a new group. */
   async #readProgress(group: RuleGroup, nowMs: number): Promise<Map<number, SlotProgress>> {
     const { storage } = this.#ports;
+    const slotMs = this.#slotAt(nowMs);
+    // The usual case: another owner has done the only new slot. No copy can say more than that.
+    if (this.#handledMs === slotMs - group.intervalMs && this.trouble === '') {
+      const own = await readProgress(storage, group, slotMs, slotMs, true);
+      if (own.get(slotMs)?.stage === 'done') return own;
+    }
     if (this.#handledMs !== undefined) return readProgress(storage, group, this.#handledMs + 1, nowMs);
     const progress = await readProgress(storage, group, nowMs - lookBackMs(group), nowMs);
     return [...progress.values()].some(isStored)
@@ -292,11 +298,17 @@ export class GroupRunner {
     const claims = new Claims(storage, group, rank, slotMs);
     const isHeld = clock.nowMs() < this.#catchUp.holdUntilMs;
     // A held slot may lie in the outage, which a claim would hide from the others.
-    if (areDead.length > 1 && !isHeld) claims.begin();
+    const isClaimed = areDead.length > 1 && !isHeld;
+    // Most evaluations end long before the next owner looks, and need no claim.
+    const unclaimedMs = rank === 0 ? slotMs + turnMsOf(group) / 8 - clock.nowMs() : 0;
+    const claiming =
+      isClaimed && unclaimedMs > this.#usualMs ? clock.setTimer(unclaimedMs, () => claims.begin()) : undefined;
+    if (isClaimed && !claiming) claims.begin();
     if (this.#work) this.#work.claim = () => claims.extendTo(slotsOf(group)(clock.nowMs() - rank * turnMsOf(group)));
     void this.#claim();
     try {
-      const terms = { slotMs, isRecovering: this.#catchUp.isRecovering, notify: this.#notifierOf(group) };
+      const unhurried: RuleSample[] = [];
+      const terms = { slotMs, unhurried, isRecovering: this.#catchUp.isRecovering, notify: this.#notifierOf(group) };
       if (terms.isRecovering) this.#catchUp.noteEarly(slotMs);
       const isSent = await (isHeld ? this.evaluator.sendAgain(group, terms) : this.evaluator.evaluate(group, terms));
       const durationMs = clock.monotonicMs() - startedMs;
@@ -304,13 +316,22 @@ export class GroupRunner {
       await this.#claim();
       const isLast = rank === areDead.length - 1;
       const stored = terms.isRecovering ? 'early' : 'done';
-      await writeProgress(storage, group, slotMs, { stage: isSent || isLast ? stored : 'unsent', rank, durationMs });
+      await writeProgress(
+        storage,
+        group,
+        slotMs,
+        { stage: isSent || isLast ? stored : 'unsent', rank, durationMs },
+        unhurried,
+      );
       this.last = { slotMs, durationMs };
       if (!isHeld) this.#usualMs = durationMs;
     } catch (error) {
+      if (isClaimed) claims.begin();
       claims.giveUp();
       this.counts.failed++;
       throw error;
+    } finally {
+      claiming?.cancel();
     }
     this.#heldMs = isHeld ? slotMs : undefined;
     this.counts.slots += Number(!isHeld);

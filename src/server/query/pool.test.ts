@@ -232,8 +232,11 @@ test('queries over the limit wait in order, and one whose client disconnects lea
   assert.equal(pool.activeCount, 0);
 });
 
+/** A query that takes so long makes a further worker start. */
+const longMs = 200;
+
 test('rules wait neither for a place nor for a worker that clients keep busy, and no client gets theirs', async () => {
-  const { pool, workers } = newPool();
+  const { pool, workers, clock } = newPool();
   const evaluate = (): Promise<unknown> => pool.evaluate([{ text: '1', timeMs: 0 }]);
   await evaluate();
   assert.equal(workers.all.length, 1);
@@ -241,6 +244,7 @@ test('rules wait neither for a place nor for a worker that clients keep busy, an
   while (answers.length <= queriesActiveMax) {
     answers.push(pool.answer(request(), 'query'));
     await settle();
+    await clock.advance(longMs);
   }
   await Promise.all(Array.from({ length: queriesActiveMax }, evaluate));
   const answerAll = (): void => workers.all.forEach(({ calls }) => calls.forEach(({ answer }) => answer({})));
@@ -255,10 +259,12 @@ test('rules wait neither for a place nor for a worker that clients keep busy, an
 });
 
 test('on a small node too, a slow rule holds up no quick one', async () => {
-  const { pool, workers } = newPool(planMemory(gib, 2, true));
+  const { pool, workers, clock } = newPool(planMemory(gib, 2, true));
   void pool.evaluate([{ text: 'heavy', timeMs: 0 }], 'shop');
   await settle();
-  assert.deepEqual(await pool.evaluate([{ text: '1', timeMs: 0 }], 'search'), [{ error: '1' }]);
+  const quick = pool.evaluate([{ text: '1', timeMs: 0 }], 'search');
+  await clock.advance(longMs);
+  assert.deepEqual(await quick, [{ error: '1' }]);
   assert.deepEqual(
     workers.all.map(({ heavyCount, rulesCount }) => [heavyCount, rulesCount]),
     [
@@ -268,12 +274,26 @@ test('on a small node too, a slow rule holds up no quick one', async () => {
   );
 });
 
-test('if the first worker is busy, a second one starts and gets the next query', async () => {
-  const { pool, workers } = newPool();
+test('short queries and a rule at the same time start no further worker', async () => {
+  const { pool, workers, clock } = newPool();
+  const answers = [1, 2, 3].map(() => pool.answer(request(), 'query'));
+  await settle();
+  const rule = pool.evaluate([{ text: '1', timeMs: 0 }]);
+  await clock.advance(longMs - 1);
+  for (const { answer } of workers.all[0]?.calls ?? []) answer({});
+  await Promise.all([...answers, rule]);
+  await clock.advance(minuteMs);
+  assert.equal(workers.all.length, 1);
+});
+
+test('if the first worker stays busy, a second one starts and gets the next query', async () => {
+  const { pool, workers, clock } = newPool();
   const answers = [pool.answer(request(), 'query')];
   await settle();
   assert.equal(workers.all.length, 1);
   answers.push(pool.answer(request(), 'query'));
+  await settle();
+  await clock.advance(longMs);
   await settle();
   assert.equal(workers.all.length, 2);
   answers.push(pool.answer(request(), 'query'));
@@ -286,21 +306,27 @@ test('if the first worker is busy, a second one starts and gets the next query',
   await Promise.all(answers);
 });
 
-test('a further worker ends after an hour without a query, and the first one stays', async () => {
+test('a further worker ends after five minutes with only short queries, and the first one stays', async () => {
   const { pool, workers, log, clock } = newPool();
   const endedIndexes: number[] = [];
-  const askTwo = async (): Promise<void> => {
+  const askTwo = async (durationMs = longMs): Promise<void> => {
     for (const _ of [1, 2]) void pool.answer(request(), 'query');
+    await settle();
+    await clock.advance(durationMs);
     await settle();
     for (const worker of workers.all) for (const { answer } of worker.calls) answer({});
     await settle();
   };
   await askTwo();
   for (const [index, { handle }] of workers.all.entries()) void handle.ended.then(() => endedIndexes.push(index));
-  await clock.advance(40 * minuteMs);
+  await clock.advance(4 * minuteMs);
   await askTwo();
-  await clock.advance(59 * minuteMs);
+  await clock.advance(4 * minuteMs);
+  await askTwo(1);
   assert.equal(endedIndexes.length, 0);
+  await clock.advance(minuteMs);
+  await settle();
+  assert.deepEqual(endedIndexes, [1]);
   await clock.advance(dayMs);
   assert.deepEqual(endedIndexes, [1]);
   assert.deepEqual([pool.respawnsCount, log.lines], [0, []]);
@@ -309,13 +335,14 @@ test('a further worker ends after an hour without a query, and the first one sta
 });
 
 test('a worker that still waits for the compactor gets no calls while another one is open', async () => {
-  const { pool, workers } = newPool();
+  const { pool, workers, clock } = newPool();
   await settle();
   const opened = Promise.withResolvers<void>();
   workers.whenOpened = opened.promise;
   const ask = async (): Promise<number[]> => {
     answers.push(pool.answer(request(), 'query'));
     await settle();
+    await clock.advance(longMs);
     return workers.all.map(({ calls }) => calls.length);
   };
   const answers: Promise<unknown>[] = [];

@@ -1,14 +1,32 @@
 // The main thread's client of the query workers. It limits the number of active queries and queues the others. A client
 // that disconnects cancels its query. If a worker dies, only its own queries fail, and a new worker replaces it.
-// Further workers start when queries need them, and end after an hour without one. The oldest stays.
+// Each worker has its own heap, compiled code and caches. So a further one starts only if a query would wait noticeably, and ends after
+// five minutes in which none would have. The oldest stays.
 import { type ApiCall, ApiError, errorAnswer, readParameterTexts, tenantsOf, toApiError } from '../../api/index.ts';
-import { errorMessage, mib, reportIfBug, RpcPeer, secondMs, type Span, type Transferred } from '../../base/index.ts';
+import {
+  errorMessage,
+  mib,
+  minuteMs,
+  reportIfBug,
+  RpcPeer,
+  secondMs,
+  type Span,
+  type Transferred,
+} from '../../base/index.ts';
 import { type ClusterReads, ReadService } from '../../distributed/index.ts';
 import { defaultTenant, tenantsText } from '../../model/index.ts';
-import type { Clock, HttpAnswer, HttpRequest, Log, WorkerHandle, Workers } from '../../ports/index.ts';
+import {
+  type Clock,
+  type HttpAnswer,
+  type HttpRequest,
+  type Log,
+  waitAtMost,
+  type WorkerHandle,
+  type Workers,
+} from '../../ports/index.ts';
 import { chooseEncoding } from './answer-encoder.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
-import { queryStuckMs, queryTimeoutMs, threadIdleMsMax } from '../bounds.ts';
+import { queryStuckMs, queryTimeoutMs } from '../bounds.ts';
 import { QueryGate, type RulePace } from './gate.ts';
 import { QueryProgress } from './progress.ts';
 import type { AnswerChunk, QueryCall, QueryHandlers, QueryListener, StepsCall, StepsMessage } from './protocol.ts';
@@ -34,8 +52,10 @@ interface QueryWorker {
   readonly rulesCounts: Record<RulePace, number>;
   /** Answers that clients are still reading. */
   answersCount: number;
-  /** When it last finished a call, by the monotonic clock. */
-  usedMs: number;
+  /** Since when it has had calls without a pause, by the monotonic clock. */
+  busySinceMs: number;
+  /** Each is called when that ends. */
+  readonly onPause: (() => void)[];
   /** The reason why the worker ended. */
   death: unknown;
 }
@@ -56,6 +76,9 @@ type LoggedCall = Pick<QueryCall, 'id' | 'endpoint' | 'parameterTexts'>;
 
 // Delay before a worker is replaced: a worker that dies at once would probably die again.
 const respawnDelayMs = secondMs;
+/** A worker that is busy for this long needs help. A new one takes about as long to start. */
+const busyMsMax = 200;
+const unneededMsMax = 5 * minuteMs;
 /** A node with less memory for all its queries can't spare a further worker for slow rules. */
 const queriesBytesForSlowRulesMin = 512 * mib;
 
@@ -68,6 +91,8 @@ export class QueryPool {
   readonly #workers = new Set<QueryWorker>();
   #nextWorkerId = 1;
   #nextCallId = 1;
+  /** When further workers were last needed. Monotonic. */
+  #neededMs = 0;
   #isClosed = false;
   respawnsCount = 0;
   /** As in ApiCall. */
@@ -104,6 +129,7 @@ export class QueryPool {
   #spawn(forRules?: RulePace): QueryWorker {
     const { workers, start, ingester, compactor } = this.#options;
     const id = this.#nextWorkerId++;
+    this.#neededMs = this.#options.clock.monotonicMs();
     const [ingesterEnd, readerOfIngester] = workers.createChannel();
     const [compactorEnd, readerOfCompactor] = workers.createChannel();
     ingester.notify('connectReader', { readerId: id, channel: ingesterEnd }, [ingesterEnd]);
@@ -129,7 +155,8 @@ export class QueryPool {
       activeCount: 0,
       rulesCounts: { quick: 0, slow: 0 },
       answersCount: 0,
-      usedMs: this.#options.clock.monotonicMs(),
+      busySinceMs: 0,
+      onPause: [],
       death: undefined,
     };
     this.#workers.add(worker);
@@ -150,8 +177,9 @@ export class QueryPool {
     const { clock } = this.#options;
     const [oldest] = this.#forClients;
     if (worker === oldest || !this.#workers.has(worker)) return;
-    const idleMs = worker.activeCount + worker.answersCount > 0 ? 0 : clock.monotonicMs() - worker.usedMs;
-    if (idleMs < threadIdleMsMax) return void clock.setTimer(threadIdleMsMax - idleMs, () => this.#endWhenIdle(worker));
+    const leftMs = this.#neededMs + unneededMsMax - clock.monotonicMs();
+    if (leftMs > 0 || worker.activeCount + worker.answersCount > 0)
+      return void clock.setTimer(Math.max(leftMs, secondMs), () => this.#endWhenIdle(worker));
     this.#workers.delete(worker);
     void worker.handle.terminate();
   }
@@ -281,8 +309,9 @@ export class QueryPool {
       queries,
       patienceMs: pace === 'quick' ? quickMsMax : undefined,
       queuedMs: 0,
-      progress: new QueryProgress().memory,
     };
+    const usual = this.#leastBusy();
+    if (!this.#ofRules(pace) && usual.activeCount > usual.rulesCounts[pace]) await this.#pausesSoon(usual);
     const worker = this.#bestForRules(pace);
     const logged = { id: call.id, endpoint: 'rules', parameterTexts: queries.map(({ text }) => text) } as const;
     worker.rulesCounts[pace]++;
@@ -293,10 +322,24 @@ export class QueryPool {
     }
   }
 
+  #ofRules(pace: RulePace): QueryWorker | undefined {
+    return [...this.#workers].find(({ forRules }) => forRules === pace);
+  }
+
+  /** Resolves when a busy worker has ended all its calls, or with false when it has been busy for too long. */
+  async #pausesSoon({ busySinceMs, onPause }: QueryWorker): Promise<boolean> {
+    const { clock } = this.#options;
+    const leftMs = busySinceMs + busyMsMax - clock.monotonicMs();
+    if (leftMs <= 0) return false;
+    return (
+      (await waitAtMost(clock, leftMs, new Promise<true>((resolve) => onPause.push(() => resolve(true))))) ?? false
+    );
+  }
+
   /** A worker finishes one query before it begins the next. So rules get a further one when others keep all workers busy. */
   #bestForRules(pace: RulePace): QueryWorker {
     const usual = this.#leastBusy();
-    const own = [...this.#workers].find(({ forRules }) => forRules === pace);
+    const own = this.#ofRules(pace);
     const hasOthers = usual.activeCount > usual.rulesCounts[pace];
     if (own) return hasOthers || own.activeCount <= usual.activeCount ? own : usual;
     const { queryWorkersMax, queryMemoryBytesMax } = this.#options.start.memory;
@@ -306,6 +349,7 @@ export class QueryPool {
 
   /** Idle workers that could help. If there are none, this starts another worker for later calls. */
   #idleBeside(worker: QueryWorker): QueryWorker[] {
+    this.#neededMs = this.#options.clock.monotonicMs();
     if (this.#gate.waitingCount > 0) return [];
     const idle = this.#forClients.filter((each) => each !== worker && each.isOpen && each.activeCount === 0);
     if (idle.length === 0) this.#spawnIfRoom();
@@ -337,15 +381,15 @@ export class QueryPool {
     answer: Promise<Answer>,
   ): Promise<Answer> {
     const { clock } = this.#options;
-    worker.activeCount++;
+    if (worker.activeCount++ === 0) worker.busySinceMs = clock.monotonicMs();
     const stuck = clock.setTimer(queryTimeoutMs + queryStuckMs, () => this.#endStuck(worker, call, traceId));
     try {
       return await answer;
     } catch (error) {
       throw worker.death === undefined ? error : deathError(worker.death);
     } finally {
-      worker.activeCount--;
-      worker.usedMs = clock.monotonicMs();
+      if (clock.monotonicMs() - worker.busySinceMs >= busyMsMax) this.#neededMs = clock.monotonicMs();
+      if (--worker.activeCount === 0) for (const tell of worker.onPause.splice(0)) tell();
       stuck.cancel();
     }
   }
@@ -388,13 +432,18 @@ export class QueryPool {
       if (chosen === undefined || isBetter) chosen = worker;
     }
     // The new worker will be too late for this call, but it helps later ones.
-    if (chosen && chosen.activeCount > 0) this.#spawnIfRoom();
+    if (chosen && chosen.activeCount > 0 && this.#hasRoom)
+      void this.#pausesSoon(chosen).then((hasPaused) => hasPaused || this.#spawnIfRoom());
     if (!chosen) throw new ApiError('unavailable', 'QUERY_WORKERS_GONE: the query workers are being started again');
     return chosen;
   }
 
+  get #hasRoom(): boolean {
+    return !this.#isClosed && this.#forClients.length < this.#options.start.memory.queryWorkersMax;
+  }
+
   #spawnIfRoom(): void {
-    if (this.#forClients.length < this.#options.start.memory.queryWorkersMax) this.#spawn();
+    if (this.#hasRoom) this.#spawn();
   }
 
   async close(): Promise<void> {

@@ -63,7 +63,7 @@ export interface StepsMessage {
   readonly seriesLoadedCount: number;
 }
 
-export interface TypedCall extends Pick<QueryCall, 'id' | 'tenants' | 'queuedMs' | 'progress'> {
+export interface TypedCall extends Pick<QueryCall, 'id' | 'tenants' | 'queuedMs'> {
   readonly queries: readonly TypedQuery[];
   /** A query that has computed for this long is given up. Undefined: none is. */
   readonly patienceMs: number | undefined;

@@ -1,18 +1,15 @@
 // The query worker: parses and evaluates queries and formats their answers. It has one storage reader and one engine;
 // in a cluster, it also reads from other nodes. Answers wait here as generators until the main thread pulls their next
 // chunk.
-import { answerCall, type ApiCall, evaluateSteps, Parameters, type QueryContext, toApiError } from '../../api/index.ts';
-import { discardIfLarge, mib, minuteMs, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
+import { answerCall, type ApiCall, evaluateSteps, Parameters, type QueryContext } from '../../api/index.ts';
+import { discardIfLarge, minuteMs, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
 import type { ClusterReadHandlers } from '../../distributed/index.ts';
 import { ClusterSession, type ClusterSessionOptions, ReadIds } from '../../distributed/read/index.ts';
-import { Labels, metricNameLabel } from '../../model/index.ts';
 import type { Channel, Clock } from '../../ports/index.ts';
 import {
   KnownSelectors,
   type Others,
   PromqlEngine,
-  type QueryControl,
-  type QueryValue,
   ReplicaLabels,
   type SeriesView,
   seriesView,
@@ -37,7 +34,7 @@ import {
   type TypedCall,
 } from './protocol.ts';
 import { packSteps, transferSteps, unpackSteps } from './steps-message.ts';
-import { packSamples, type TypedQuery, type TypedResult } from './typed-query.ts';
+import { type Session, TypedCalls } from './typed-calls.ts';
 import type { RoleContext, StorageStart } from '../role.ts';
 import { openRoleReader } from '../storage/role-reader.ts';
 
@@ -92,18 +89,10 @@ class RunningAnswer {
   }
 }
 
-/** The storage as one query reads it. */
-type Session = ReturnType<Reader['openQuerySession']> | ClusterSession;
-
 /** If a client takes no chunk for this long, its answer may be discarded to free memory for other queries. */
 const readerPatienceMs = secondMs / 2;
 /** After damage was found, queries read from other nodes for this long, if those can answer. */
 const suspicionMs = minuteMs;
-
-/** After this time, a call with several queries begins no further one, so that others get their turn. */
-const typedCallMs = secondMs;
-/** The same for the size of its results, because the rules worker counts them only when they have arrived. */
-const typedCallBytes = 2 * mib;
 
 /** The memory of a call and its answer, until the answer has been sent. */
 interface Held {
@@ -121,9 +110,9 @@ class QueryRole {
   readonly #replicaLabels: ReplicaLabels;
   readonly #known = new KnownSelectors();
   readonly #sampleText: TextKernel;
-  readonly #rulesBytesMax: number;
-  /** The progress of the query that has last checked its limits, and when. */
-  readonly #lastCheck: { progress?: QueryProgress; atMs: number } = { atMs: 0 };
+  readonly #typedCalls: TypedCalls;
+  /** The query that has last checked its limits, and when. */
+  readonly #lastCheck: { by?: unknown; atMs: number } = { atMs: 0 };
   readonly #cluster: Pick<ClusterSessionOptions, 'main' | 'readIds' | 'growthKernel'> | undefined;
   readonly #running = new Map<number, RunningAnswer>();
   /** Monotonic time when an answer was last cut off because of damage. */
@@ -135,7 +124,7 @@ class QueryRole {
     next: ({ id }: { id: number }) => this.#pull(id),
     drop: ({ id }: { id: number }) => this.#drop(id),
     evaluateSteps: (call: StepsCall) => this.#evaluateSteps(call),
-    evaluate: (call: TypedCall) => this.#evaluateAll(call),
+    evaluate: (call: TypedCall) => this.#typedCalls.evaluate(call),
   } satisfies Record<keyof QueryHandlers, unknown>;
 
   /** Serves `main` from now on. `cluster`: reads from the whole cluster; undefined on a single node. */
@@ -144,7 +133,15 @@ class QueryRole {
     const growthKernel = new HistogramsKernel(start.modules.histograms);
     this.#engine = new PromqlEngine({ subqueryStepMs: start.evaluationIntervalMs, growthKernel });
     this.#reader = reader;
-    this.#rulesBytesMax = start.memory.rulesBytesMax;
+    this.#typedCalls = new TypedCalls({
+      clock,
+      engine: this.#engine,
+      rulesBytesMax: start.memory.rulesBytesMax,
+      control: (call) => this.#control(call, undefined, clock.monotonicMs(), undefined, call.patienceMs),
+      openSession: (call) =>
+        call.queries.every(({ isOfOwnCopy }) => isOfOwnCopy) ? reader.openQuerySession() : this.#openSession(call),
+      view: (session, call) => this.#view(session, call),
+    });
     this.#replicaLabels = new ReplicaLabels(start.replicaLabels);
     this.#sampleText = new TextKernel(start.modules.text);
     this.#cluster = cluster && {
@@ -159,11 +156,11 @@ class QueryRole {
 
   /**
    * The limits of a call. Its `timeoutMs` counts from its arrival at the node; it reached this worker at the monotonic
-   * time `startMs`. It is cancelled when it has had the worker to itself for `patienceMs`.
+   * time `startMs`. It is cancelled when it has had the worker to itself for `patienceMs`. Rules have no `progress`.
    */
   #control(
     call: Pick<QueryCall, 'queuedMs'>,
-    progress: QueryProgress,
+    progress: QueryProgress | undefined,
     startMs: number,
     timeoutMs: number | undefined,
     patienceMs = Number.POSITIVE_INFINITY,
@@ -174,14 +171,14 @@ class QueryRole {
     let usedMs = 0;
     const state = (): 'run' | 'cancelled' | 'timeout' => {
       const nowMs = this.#clock.monotonicMs();
-      if (last.progress === progress) usedMs += nowMs - last.atMs;
-      last.progress = progress;
+      if (last.by === state) usedMs += nowMs - last.atMs;
+      last.by = state;
       last.atMs = nowMs;
-      if (progress.isCancelled || usedMs > patienceMs) return 'cancelled';
+      if (progress?.isCancelled || usedMs > patienceMs) return 'cancelled';
       return nowMs > deadlineMs ? 'timeout' : 'run';
     };
     const remainingMs = (): number => Math.max(0, deadlineMs - this.#clock.monotonicMs());
-    const countRead = (samplesCount: number): void => progress.countRead(samplesCount);
+    const countRead = (samplesCount: number): void => progress?.countRead(samplesCount);
     const bytesMax = Math.min(queryBytesMax, this.#memory.bytesMax);
     return new SharedQueryControl({ state, remainingMs, countRead, bytesMax }, this.#memory);
   }
@@ -347,62 +344,6 @@ class QueryRole {
       session.close();
       release();
     }
-  }
-
-  async #evaluateAll(call: TypedCall): Promise<(TypedResult | 'slow')[]> {
-    const endMs = this.#clock.monotonicMs() + typedCallMs;
-    const results: (TypedResult | 'slow')[] = [];
-    let bytes = 0;
-    for (const query of call.queries) {
-      const result = await this.#evaluateTyped(call, query, true);
-      results.push(result);
-      if (result === 'slow') break;
-      bytes += result.size ? result.size.seriesBytes + result.size.samplesBytes : 0;
-      if (this.#clock.monotonicMs() > endMs || bytes > typedCallBytes) break;
-    }
-    return results;
-  }
-
-  async #evaluateTyped(call: TypedCall, query: TypedQuery, isFirst: boolean): Promise<TypedResult | 'slow'> {
-    const control = this.#control(
-      call,
-      new QueryProgress(call.progress),
-      this.#clock.monotonicMs(),
-      undefined,
-      call.patienceMs,
-    );
-    const session = this.#openSession(call);
-    try {
-      const value = await this.#valueOf(query, this.#view(session, call), control);
-      if (session instanceof ClusterSession && session.isOfMinority) {
-        throw new TimbalaError('READ_INCOMPLETE', session.warnings().join('; '));
-      }
-      const isForOthers = isFirst && session instanceof ClusterSession && session.leaveDamageToOthers();
-      const [lack] = session instanceof ClusterSession ? session.lacks() : session.warnings();
-      if (!isForOthers) return { ...packSamples(value, session.warnings().length > 0, this.#rulesBytesMax), lack };
-    } catch (error) {
-      const { type, message } = toApiError(error);
-      if (type === 'canceled') return 'slow';
-      // Not a fault of the rule: another attempt may succeed.
-      if (control.wasCrowded) throw new TimbalaError('RULES_UNAVAILABLE', message, { cause: error });
-      if (!['bad_data', 'execution', 'timeout'].includes(type)) throw error;
-      return { error: message };
-    } finally {
-      session.close();
-      control.release();
-    }
-    return this.#evaluateTyped(call, query, false);
-  }
-
-  async #valueOf(query: TypedQuery, view: SeriesView, control: QueryControl): Promise<QueryValue> {
-    const { text, timeMs, until, metricsFromMs } = query;
-    if (until) return (await this.#engine.rangeQuery({ text, startMs: timeMs, ...until }, view, control)).value;
-    if (metricsFromMs === undefined) return (await this.#engine.instantQuery(query, view, control)).value;
-    const request = { selectors: [parse.parseSelector(text)], startMs: metricsFromMs, endMs: timeMs };
-    const labels = (await view.labelValues(metricNameLabel, request, control)).map((name) =>
-      Labels.of({ [metricNameLabel]: name }),
-    );
-    return { kind: 'vector', timeMs, labels, values: new Float64Array(labels.length) };
   }
 
   #pull(id: number): Transferred<AnswerChunk> {

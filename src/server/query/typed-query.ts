@@ -8,6 +8,10 @@ import { labelsBytes, tooLarge } from '../../rules/size/index.ts';
 export interface TypedQuery extends Omit<RuleQuery, 'admit'> {
   /** If it is given, `text` is a selector, and the result has one series for each metric that may match it since this time. */
   readonly metricsFromMs?: number;
+  /** True if the same text is likely to come again. */
+  readonly isRepeated?: boolean;
+  /** As in SampleSearch. */
+  readonly isOfOwnCopy?: boolean | undefined;
 }
 
 /** `more`: further matchers. Naming a replica label, it gets each series as it is stored, and not those of several servers as one. */

@@ -1,5 +1,6 @@
 // The rules worker: reads and checks rules, runs their groups, expands templates, and talks to Alertmanagers. Query workers evaluate the
 // expressions.
+import { LRUCache } from 'lru-cache';
 import { type Channel } from '../../ports/index.ts';
 import type { RuleReport } from '../../api/index.ts';
 import { kib, mib, minuteMs, RpcPeer, TimbalaError } from '../../base/index.ts';
@@ -10,6 +11,7 @@ import {
   changeOf,
   documentsOfFiles,
   type DocumentText,
+  type Duty,
   externalLabelHazards,
   groupReport,
   lastingFailures,
@@ -17,8 +19,8 @@ import {
   Notifier,
   parseGroup,
   type ReportTerms,
-  RuleManager,
   type RuleGroup,
+  RuleManager,
   RuleRoom,
   type RuleStorage,
 } from '../../rules/index.ts';
@@ -40,6 +42,9 @@ const discoveryShare = 0.2;
 
 /** A firing alert is sent again after a minute, at the next evaluation of its group. */
 const triedMsMin = 3 * minuteMs;
+
+/** A group asks for its duty before a slot, and again right after it. */
+const dutyValidMs = 100;
 
 export async function startRulesRole({ ports, channel, start }: RoleContext): Promise<void> {
   void new RulesRole(channel, ports, start as RulesStart);
@@ -109,13 +114,20 @@ class RulesRole {
     this.#log = log;
     this.#clock = clock;
     const encoder = new BodyEncoder();
+    const duties = new LRUCache<number, Promise<Duty | undefined>>({
+      max: 64,
+      ttl: dutyValidMs,
+      ttlResolution: 0,
+      perf: { now: () => clock.monotonicMs() },
+      memoMethod: (partition) => main.call('duty', partition),
+    });
     this.#storageOf = (tenant) => new WorkerStorage(main, encoder, tenant);
     this.#manager = new RuleManager((tenant) => ({
       storage: this.#storageOf(tenant),
       clock,
       log,
       room: this.#room,
-      duty: (partition) => main.call('duty', partition),
+      duty: (partition) => duties.memo(partition),
       notify: (notices, patienceMs) => notifier.notify(notices, patienceMs, tenant),
     }));
   }

@@ -8,7 +8,7 @@ import {
   type RuleStorage,
   type SampleSearch,
 } from '../../rules/index.ts';
-import { storedSamplesQuery, type TypedResult, unpackSamples } from '../query/typed-query.ts';
+import { storedSamplesQuery, type TypedQuery, type TypedResult, unpackSamples } from '../query/typed-query.ts';
 import type { BodyEncoder } from '../write/typed-append.ts';
 import type { RulesListener } from './protocol.ts';
 
@@ -24,7 +24,7 @@ export class WorkerStorage implements RuleStorage {
   }
 
   /** Each result is admitted as soon as it arrives, so that those without room do not pile up. */
-  async #results(queries: readonly RuleQuery[]): Promise<TypedResult[]> {
+  async #results(queries: readonly (RuleQuery & TypedQuery)[]): Promise<TypedResult[]> {
     const results: TypedResult[] = [];
     while (results.length < queries.length) {
       const rest = queries.slice(results.length).map((query) => ({ ...query, admit: undefined }));
@@ -37,7 +37,8 @@ export class WorkerStorage implements RuleStorage {
   }
 
   async query(queries: readonly RuleQuery[]): Promise<(RuleResult | Error)[]> {
-    return (await this.#results(queries)).map((result, index) => {
+    const results = await this.#results(queries.map((query) => ({ ...query, isRepeated: true })));
+    return results.map((result, index) => {
       if ('error' in result) return new Error(result.error);
       const isSuited = result.kind === 'vector' || result.kind === 'scalar' || queries[index]?.until;
       const { mayLackSamples, lack } = result;
@@ -46,9 +47,10 @@ export class WorkerStorage implements RuleStorage {
   }
 
   async read(searches: readonly SampleSearch[]): Promise<RuleSample[][]> {
-    const queries = searches.map(({ labels, fromMs, toMs, admit }) => ({
+    const queries = searches.map(({ labels, fromMs, toMs, ...terms }) => ({
       ...storedSamplesQuery(labels, fromMs, toMs),
-      admit,
+      ...terms,
+      isRepeated: fromMs === toMs,
     }));
     return (await this.#results(queries)).map((result, index) => {
       if (!('error' in result)) return unpackSamples(result);

@@ -1,0 +1,216 @@
+// Evaluates the queries of rules and scraping in a query worker, one after the other.
+//
+// The queries of a call share their reads (united-read.ts). A united read has the limits of one rule, and gives only results without an
+// error or a warning. Otherwise queries are repeated alone, so that each gets only its own. Those that have exceeded a limit together stay
+// apart for ten minutes.
+import { LRUCache } from 'lru-cache';
+import { toApiError } from '../../api/index.ts';
+import { codeOf, hasCode, kib, mib, minuteMs, present, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
+import { ClusterSession } from '../../distributed/read/index.ts';
+import { Labels, metricNameLabel } from '../../model/index.ts';
+import { type Clock, sleep } from '../../ports/index.ts';
+import type {
+  PreparedQuery,
+  PromqlEngine,
+  QueryControl,
+  QueryValue,
+  Selection,
+  SeriesView,
+} from '../../promql/index.ts';
+import { type Expression, parseExpression, parseSelector } from '../../promql/parse/index.ts';
+import type { ReadSession } from '../../storage/index.ts';
+import type { SharedQueryControl } from './memory.ts';
+import type { TypedCall } from './protocol.ts';
+import { packSamples, type TypedQuery, type TypedResult } from './typed-query.ts';
+import { reachOf, selectUnited } from './united-read.ts';
+
+/** The storage as one query reads it. */
+export type Session = ReadSession | ClusterSession;
+
+export interface TypedCallsHost {
+  readonly clock: Clock;
+  readonly engine: PromqlEngine;
+  readonly rulesBytesMax: number;
+  /** The limits of one query, from now on. */
+  control(call: TypedCall): SharedQueryControl;
+  openSession(call: TypedCall): Session;
+  view(session: Session, call: TypedCall): SeriesView;
+}
+
+type Outcome = TypedResult | 'slow';
+
+/** After this time, a call begins no further query, so that others get their turn. United reads do not count. */
+const callMs = secondMs;
+/** The same for the size of its results, because the rules worker counts them only when they have arrived. */
+const callBytes = 2 * mib;
+/** After this time, other work of the thread runs between two queries. */
+const sliceMs = 20;
+const apartMs = 10 * minuteMs;
+/** Of the texts that are remembered: enough for a few thousand rules. */
+const charactersMax = 256 * kib;
+
+const byText = { maxSize: charactersMax, sizeCalculation: (_: unknown, text: string) => text.length + 16 };
+const isOfLimit = (error: unknown): boolean => /^QUERY_|^READ_TOO_LARGE$/.test(codeOf(error));
+const keyOf = ({ tenants }: TypedCall, { text }: TypedQuery): string => `${String(tenants)} ${text}`;
+
+/** The queries of a call that share their reads. */
+interface Batch {
+  readonly members: ReadonlyMap<TypedQuery, { readonly prepared: PreparedQuery; readonly selections: Selection[] }>;
+  readonly session: Session;
+  /** Leaves it without members. */
+  close(): void;
+}
+
+export class TypedCalls {
+  readonly #host: TypedCallsHost;
+  /** Parsing, with its regular expressions, is most of the work of a rule that finds no series. */
+  readonly #expressions = new LRUCache<string, Expression>({ ...byText, memoMethod: (text) => parseExpression(text) });
+  /** Monotonic. */
+  readonly #apartUntilMs = new LRUCache<string, number>(byText);
+
+  constructor(host: TypedCallsHost) {
+    this.#host = host;
+  }
+
+  /** As in QueryHandlers. */
+  async evaluate(call: TypedCall): Promise<Outcome[]> {
+    const { clock } = this.#host;
+    const batch = await this.#openBatch(call);
+    const results: Outcome[] = [];
+    let [bytes, usedMs, pausedMs] = [0, 0, clock.monotonicMs()];
+    try {
+      for (const query of call.queries) {
+        if (clock.monotonicMs() - pausedMs > sliceMs) pausedMs = await sleep(clock, 0).then(() => clock.monotonicMs());
+        const startMs = clock.monotonicMs();
+        const result = (batch && this.#evaluateUnited(call, query, batch)) ?? (await this.#evaluateAlone(call, query));
+        results.push(result);
+        if (result === 'slow') return results;
+        bytes += result.size ? result.size.seriesBytes + result.size.samplesBytes : 0;
+        usedMs += clock.monotonicMs() - startMs;
+        if (usedMs > callMs || bytes > callBytes) break;
+      }
+      // Each further call would read for all the rest again.
+      if (batch && call.queries.slice(results.length).some((query) => batch.members.has(query))) this.#keepApart(call);
+      return results;
+    } catch (error) {
+      // It may have lacked the memory that the batch holds.
+      if (batch && hasCode(error, 'RULES_UNAVAILABLE')) this.#keepApart(call);
+      throw error;
+    } finally {
+      batch?.close();
+    }
+  }
+
+  #keepApart(call: TypedCall): void {
+    const untilMs = this.#host.clock.monotonicMs() + apartMs;
+    for (const query of call.queries) this.#apartUntilMs.set(keyOf(call, query), untilMs);
+  }
+
+  /** Undefined if it reads alone. */
+  #prepare(call: TypedCall, query: TypedQuery): PreparedQuery | undefined {
+    const { text, until, metricsFromMs, isRepeated } = query;
+    if (until || metricsFromMs !== undefined) return undefined;
+    if ((this.#apartUntilMs.get(keyOf(call, query)) ?? -Infinity) > this.#host.clock.monotonicMs()) return undefined;
+    try {
+      return this.#host.engine.prepare(query, isRepeated ? this.#expressions.memo(text) : parseExpression(text));
+    } catch (error) {
+      return reportIfBug(error);
+    }
+  }
+
+  /** Undefined if all queries read alone. Slow ones always do, because a wasted attempt could take minutes. */
+  async #openBatch(call: TypedCall): Promise<Batch | undefined> {
+    const united = (call.patienceMs === undefined ? [] : call.queries).flatMap((query) => {
+      const prepared = this.#prepare(call, query);
+      const reach = prepared && reachOf(prepared, query.timeMs);
+      return prepared && reach ? { query, prepared, reach } : [];
+    });
+    if (united.length === 0) return undefined;
+    const [session, control] = [this.#host.openSession(call), this.#host.control(call)];
+    const members = new Map<TypedQuery, { prepared: PreparedQuery; selections: Selection[] }>();
+    const close = (): void => {
+      members.clear();
+      session.close();
+      control.release();
+    };
+    try {
+      const view = this.#host.view(session, call);
+      for (const alike of Map.groupBy(united, ({ reach }) => reach).values()) {
+        const found = await selectUnited(
+          alike.map(({ prepared }) => prepared),
+          view,
+          control,
+        );
+        for (const { query, prepared } of alike)
+          members.set(query, { prepared, selections: present(found.get(prepared), 'selections') });
+      }
+      return { members, session, close };
+    } catch (error) {
+      close();
+      reportIfBug(error);
+      if (isOfLimit(error)) this.#keepApart(call);
+      return undefined;
+    }
+  }
+
+  /** Undefined if it must be evaluated alone. */
+  #evaluateUnited(call: TypedCall, query: TypedQuery, batch: Batch): Outcome | undefined {
+    const member = batch.members.get(query);
+    if (!member) return undefined;
+    const control = this.#host.control(call);
+    try {
+      const value = member.prepared.evaluate(member.selections, control);
+      if (batch.session.warnings().length === 0) return packSamples(value, false, this.#host.rulesBytesMax);
+    } catch (error) {
+      if (hasCode(error, 'QUERY_CANCELLED')) return 'slow';
+      // A broken rule does not cost the others their read.
+      if (hasCode(error, 'PROMQL_EXECUTION')) return undefined;
+      reportIfBug(error);
+      if (isOfLimit(error)) this.#keepApart(call);
+    } finally {
+      control.release();
+    }
+    batch.close();
+    return undefined;
+  }
+
+  async #evaluateAlone(call: TypedCall, query: TypedQuery, isFirst = true): Promise<Outcome> {
+    const control = this.#host.control(call);
+    const session = this.#host.openSession(call);
+    try {
+      const value = await this.#valueOf(query, this.#host.view(session, call), control);
+      if (session instanceof ClusterSession && session.isOfMinority) {
+        throw new TimbalaError('READ_INCOMPLETE', session.warnings().join('; '));
+      }
+      const isForOthers = isFirst && session instanceof ClusterSession && session.leaveDamageToOthers();
+      const [lack] = session instanceof ClusterSession ? session.lacks() : session.warnings();
+      if (!isForOthers)
+        return {
+          ...packSamples(value, session.warnings().length > 0, this.#host.rulesBytesMax),
+          ...(lack !== undefined && { lack }),
+        };
+    } catch (error) {
+      const { type, message } = toApiError(error);
+      if (type === 'canceled') return 'slow';
+      // Not a fault of the rule: another attempt may succeed.
+      if (control.wasCrowded) throw new TimbalaError('RULES_UNAVAILABLE', message, { cause: error });
+      if (!['bad_data', 'execution', 'timeout'].includes(type)) throw error;
+      return { error: message };
+    } finally {
+      session.close();
+      control.release();
+    }
+    return this.#evaluateAlone(call, query, false);
+  }
+
+  async #valueOf(query: TypedQuery, view: SeriesView, control: QueryControl): Promise<QueryValue> {
+    const { text, timeMs, until, metricsFromMs } = query;
+    if (until) return (await this.#host.engine.rangeQuery({ text, startMs: timeMs, ...until }, view, control)).value;
+    if (metricsFromMs === undefined) return (await this.#host.engine.instantQuery(query, view, control)).value;
+    const request = { selectors: [parseSelector(text)], startMs: metricsFromMs, endMs: timeMs };
+    const labels = (await view.labelValues(metricNameLabel, request, control)).map((name) =>
+      Labels.of({ [metricNameLabel]: name }),
+    );
+    return { kind: 'vector', timeMs, labels, values: new Float64Array(labels.length) };
+  }
+}

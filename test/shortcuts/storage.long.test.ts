@@ -1,0 +1,182 @@
+// Cached lists, their facts, late labels and united reads change no answer. Over the real storage, each query and rule is compared with an
+// evaluation that has none of them.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { mib, minuteMs, SeededRandom } from '../../src/base/index.ts';
+import { type ListFacts, Matcher, type Tenants } from '../../src/model/index.ts';
+import { LimitedQueryControl, PromqlEngine, ReplicaLabels, seriesView } from '../../src/promql/index.ts';
+import { QueryMemory, SharedQueryControl } from '../../src/server/query/memory.ts';
+import { type Session, TypedCalls } from '../../src/server/query/typed-calls.ts';
+import { encodeSelectors } from '../../src/storage/index.ts';
+import { type CachedList, SeriesListCache } from '../../src/storage/reader/series-list-cache.ts';
+import { wrapSnappy } from '../../src/wire/index.ts';
+import type { World } from '../crash/world.ts';
+import { encodeSymbolizedRequest } from '../fixtures/wasm/wire-symbols.ts';
+import { openStore } from '../long-range/store.ts';
+import { casesCount, testSeeds } from '../support/seeds.ts';
+import { pick } from '../view/targets.ts';
+import { expressions, intervalMs, Rollouts } from './rollouts.ts';
+
+const engine = new PromqlEngine();
+const replicaLabels = new ReplicaLabels();
+const viewOf = (session: Session, { tenants }: { readonly tenants: Tenants }) =>
+  seriesView(session, { replicaLabels, tenants });
+
+/** Loses the labels of two lists in three. */
+class ForgetfulCache extends SeriesListCache {
+  hitsCount = 0;
+
+  override labelsOf(list: CachedList): ReturnType<SeriesListCache['labelsOf']> {
+    return this.hitsCount++ % 3 === 0 ? super.labelsOf(list) : undefined;
+  }
+}
+
+/** Keeps no list, and gives none facts. */
+class NoCache extends SeriesListCache {
+  override add(...[, found]: Parameters<SeriesListCache['add']>): CachedList {
+    return { ...found, id: 0, facts: undefined as unknown as ListFacts };
+  }
+}
+
+/** The planted bug: a list whose members have changed keeps the facts of the one before, if it is as long. */
+class StaleCache extends ForgetfulCache {
+  readonly #facts = new Map<string, ListFacts>();
+
+  override add(...[key, found]: Parameters<SeriesListCache['add']>): CachedList {
+    const list = super.add(key, found);
+    const name = `${key} ${found.places.firstPlace.length}`;
+    const facts = this.#facts.get(name) ?? list.facts;
+    this.#facts.set(name, facts);
+    return { ...list, facts };
+  }
+}
+
+/** The rules of a query worker. Each has `bytesMax`. */
+function rulesOver({ storage, clock }: World, bytesMax = 64 * mib) {
+  const memory = new QueryMemory(1024 * mib);
+  const sessions: Session[] = [];
+  const calls = new TypedCalls({
+    clock,
+    engine,
+    rulesBytesMax: 64 * mib,
+    control: () => new SharedQueryControl({ bytesMax }, memory),
+    openSession: () => sessions[sessions.push(storage.reader.openQuerySession()) - 1] as Session,
+    view: viewOf,
+  });
+  return async (texts: readonly string[], tenants: Tenants, isUnited: boolean) => {
+    const queries = texts.map((text) => ({ text, timeMs: clock.nowMs(), isRepeated: true }));
+    const patienceMs = isUnited ? minuteMs : undefined;
+    const results = await clock.runUntil(calls.evaluate({ id: 1, tenants, queuedMs: 0, queries, patienceMs }));
+    assert.equal(memory.bytes, 0);
+    return { results, readsCount: sessions.splice(0).length };
+  };
+}
+
+async function panelOf({ storage, clock }: World, text: string, tenants: Tenants): Promise<unknown> {
+  const session = storage.reader.openQuerySession();
+  const query = { text, startMs: clock.nowMs() - 3 * minuteMs, endMs: clock.nowMs(), stepMs: minuteMs };
+  const asked = engine.rangeQuery(query, viewOf(session, { tenants }), new LimitedQueryControl());
+  return clock.runUntil(asked.catch(String)).finally(() => session.close());
+}
+
+async function scrape(
+  { storage, clock }: World,
+  byTenant: Record<string, Rollouts>,
+  scrapesCount: number,
+): Promise<void> {
+  await clock.advance(scrapesCount * intervalMs);
+  for (const [tenant, pods] of Object.entries(byTenant))
+    await clock.runUntil(
+      storage.ingester.write(wrapSnappy(encodeSymbolizedRequest(pods.advance(scrapesCount))), 2, tenant),
+    );
+}
+
+function disturb(
+  { storage: { ingester, compactor }, clock }: World,
+  random: SeededRandom,
+  step: number,
+): Promise<unknown> {
+  const zone = pick(random, ['east', 'west']);
+  const endMs = clock.nowMs() - random.below(3 * minuteMs);
+  const selectors = encodeSelectors([[new Matcher('zone', '=', zone)]]);
+  const entries = [{ selector: JSON.stringify([['zone', '=', zone]]), keepMs: 20 * minuteMs }];
+  const event = pick<() => Promise<unknown>>(random, [
+    () => ingester.flushNow(),
+    () => compactor.compactNow(),
+    () => ingester.delete([{ id: String(step).padStart(32, '0'), selectors, startMs: endMs - 4 * minuteMs, endMs }]),
+    () => compactor.wantRetention({ documentVersion: step, entries }),
+  ]);
+  return clock.runUntil(event());
+}
+
+async function compare(seed: number, cache: ForgetfulCache): Promise<void> {
+  const random = new SeededRandom(seed);
+  const world = await openStore();
+  const pods = { default: new Rollouts(random, world.clock.nowMs()), shop: new Rollouts(random, world.clock.nowMs()) };
+  const rules = rulesOver(world);
+  for (let step = 1; step <= 60; step++) {
+    await scrape(world, pods, 1 + random.below(12));
+    if (random.below(6) === 0) await disturb(world, random, step);
+    for (const tenants of [['default'], ['shop'], ['default', 'shop']]) {
+      const panel = pick(random, expressions);
+      const answers = async (lists: SeriesListCache) => {
+        Object.assign(world.storage.reader, { lists });
+        return [(await rules(expressions, tenants, lists === cache)).results, await panelOf(world, panel, tenants)];
+      };
+      assert.deepEqual(
+        await answers(cache),
+        await answers(new NoCache(1)),
+        `step ${step} differs for ${tenants.join()}`,
+      );
+    }
+  }
+  assert.ok(cache.hitsCount > 300, `only ${cache.hitsCount} lists were used again`);
+}
+
+for (const seed of testSeeds(casesCount(2, 20)))
+  test(`shortcuts change no answer, seed ${seed}`, () => compare(seed, new ForgetfulCache(16 * mib)));
+
+test('a stale fact is caught', () => assert.rejects(compare(1, new StaleCache(16 * mib)), /step \d+ differs/));
+
+async function scrapedWorld(): Promise<World> {
+  const world = await openStore();
+  await scrape(world, { default: new Rollouts(new SeededRandom(1), world.clock.nowMs()) }, 20);
+  Object.assign(world.storage.reader, { lists: new NoCache(1) });
+  return world;
+}
+
+test('rules that exceed a limit only together all succeed, and stay apart for ten minutes', async () => {
+  const world = await scrapedWorld();
+  const rules = rulesOver(world, 50_000);
+  const texts = Array.from({ length: 30 }, (_, index) => `count(last_over_time(orders_total{pod!="${index}"}[1h]))`);
+  const readsCounts = [];
+  for (const minutes of [0, 9, 2]) {
+    await world.clock.advance(minutes * minuteMs);
+    const { results, readsCount } = await rules(texts, ['default'], true);
+    assert.equal(results.filter((result) => result !== 'slow' && 'rows' in result).length, texts.length);
+    readsCounts.push(readsCount);
+  }
+  assert.deepEqual(readsCounts, [31, 30, 31]);
+});
+
+test('only the rule that reads damaged data gets the warning', async () => {
+  const world = await scrapedWorld();
+  const { reader } = world.storage;
+  const open = reader.openQuerySession.bind(reader);
+  reader.openQuerySession = () => {
+    const session = open();
+    const select = session.select.bind(session);
+    session.select = (requests, control) => {
+      if (requests.some(({ matchers }) => matchers.join().includes('rare'))) session.noteLack('damaged');
+      return select(requests, control);
+    };
+    return session;
+  };
+  const rules = rulesOver(world);
+  const { results } = await rules(['orders_total', 'rare', 'latency'], ['default'], true);
+  assert.deepEqual(
+    results.map((result) => result !== 'slow' && 'rows' in result && result.lack),
+    [undefined, 'damaged', undefined],
+  );
+  assert.equal((await rules(['orders_total', 'latency'], ['default'], true)).readsCount, 1);
+});
