@@ -10,7 +10,7 @@ import { type Server, ServerRoom, startAll } from '../test/day/servers.ts';
 import { type Ending, withEnding } from '../test/scrape/support.ts';
 import { removeDirectory } from '../test/support/processes.ts';
 import { PrometheusApi } from '../test/support/prometheus-api.ts';
-import { threadsOf, writtenBytes } from '../test/support/usage.ts';
+import { threadsOf, type ThreadUsage, writtenBytes } from '../test/support/usage.ts';
 import { DayTargets } from './load/day-targets.ts';
 import { send } from './load/sender.ts';
 import { metricsAt } from './node-calls.ts';
@@ -28,6 +28,13 @@ interface Setup {
   make(room: ServerRoom, shiftMs: number): Promise<Server[]>;
 }
 
+interface RunningSetup extends Setup {
+  readonly servers: readonly Server[];
+  readonly threads: Map<string, ThreadUsage>;
+  /** Of its largest server, by the minute. */
+  readonly residentBytes: number[];
+}
+
 const loads = {
   small: { targetsFactor: 1, settleMinutes: 10, measuredMinutes: 5 },
   large: { targetsFactor: 10, settleMinutes: 5, measuredMinutes: 3 },
@@ -39,7 +46,8 @@ type Totals = Map<string, { readonly unit: string; readonly value: number }>;
 
 const [cpu, memory, requests] = ['CPU time', 'memory of each', 'requests between members'];
 
-async function totalsOf(servers: readonly Server[]): Promise<Totals> {
+/** `threads`: all that were ever seen, by id, so that one which ends takes nothing away. */
+async function totalsOf(servers: readonly Server[], threads: Map<string, ThreadUsage>): Promise<Totals> {
   const totals: Totals = new Map();
   const add = (what: string, unit: string, value: number): unknown =>
     totals.set(what, { unit, value: value + (totals.get(what)?.value ?? 0) });
@@ -55,9 +63,9 @@ async function totalsOf(servers: readonly Server[]): Promise<Totals> {
       const count = page('timbala_peer_requests_sent_total', `"${kind}"`);
       for (const what of [requests, `${requests}, ${kind}`]) add(what, 'a minute', count);
     }
-    for (const { name, cpuSeconds } of threadsOf(process.pid).values())
-      if (cpuSeconds > 0) addCpu(`thread ${name}`, cpuSeconds);
+    for (const [id, thread] of threadsOf(process.pid)) threads.set(id, thread);
   }
+  for (const { name, cpuSeconds } of threads.values()) if (cpuSeconds > 0) addCpu(`thread ${name}`, cpuSeconds);
   return totals;
 }
 
@@ -93,11 +101,11 @@ async function measure(
   into: Measurements,
 ): Promise<void> {
   const targets = await DayTargets.start(t, size);
-  const running: (Setup & { readonly servers: Server[]; readonly residentBytes: number[] })[] = [];
+  const running: RunningSetup[] = [];
   for (const setup of setups) {
     progress(`day, ${load}: starting ${setup.name}, ${setup.shapes[0]}`);
     const servers = await start(t, join(workDirectory, `setup-${running.length}`), setup, targets);
-    running.push({ ...setup, servers, residentBytes: [] });
+    running.push({ ...setup, servers, threads: new Map(), residentBytes: [] });
   }
   const live = async (minutesCount: number): Promise<Totals[]> => {
     for (let minute = 0; minute < minutesCount; minute++) {
@@ -111,7 +119,7 @@ async function measure(
       }
       await ended;
     }
-    return Promise.all(running.map(({ servers }) => totalsOf(servers)));
+    return Promise.all(running.map(({ servers, threads }) => totalsOf(servers, threads)));
   };
   const before = await live(scaled(loads[load].settleMinutes, scale));
   progress(`day, ${load}: measuring`);

@@ -12,7 +12,7 @@ test('under faults, each slot has its results, and alerts are those of an ideal 
 });
 
 test('seeds that have found false outages, hidden outages, and owners that disagreed about one slot', async () => {
-  for (const seed of [153, 182, 243, 254, 308, 344])
+  for (const seed of [153, 182, 216, 243, 254, 308, 344])
     assert.deepEqual((await runRuleScenario(seed)).violations, [], `seed ${seed}`);
 });
 

@@ -38,6 +38,16 @@ export interface RunnerTerms {
   readonly isSuccessor: boolean;
 }
 
+/** A step that is under way. */
+interface StepWork {
+  readonly sinceMs: number;
+  readonly presence: Claims;
+  /** Set while it evaluates a slot. */
+  claim?: () => Promise<void>;
+  isSending?: boolean;
+  wasPaused?: boolean;
+}
+
 export class GroupRunner {
   readonly evaluator: GroupEvaluator;
   /** Since the start of the node. */
@@ -61,10 +71,7 @@ export class GroupRunner {
   #healthySinceMs: number;
   /** What the newest slot has taken, on any owner. */
   #usualMs = 0;
-  /** Set during a step. `claim` is set while it evaluates a slot. */
-  #work:
-    | { readonly sinceMs: number; readonly presence: Claims; claim?: () => Promise<void>; isSending?: boolean }
-    | undefined;
+  #work: StepWork | undefined;
   #heartbeat: { readonly atMs: number; readonly timer: Timer } | undefined;
   #timer: Timer | undefined;
   #running: Promise<void>;
@@ -119,8 +126,9 @@ export class GroupRunner {
   /** Notes if the heartbeat is overdue: the process was paused, and took no writes. */
   #notePause(): void {
     const nowMs = this.#ports.clock.nowMs();
-    if (this.#heartbeat && nowMs - this.#heartbeat.atMs > 2 * heartbeatMs)
-      this.#healthySinceMs = Math.max(this.#healthySinceMs, nowMs);
+    if (!this.#heartbeat || nowMs - this.#heartbeat.atMs <= 2 * heartbeatMs) return;
+    this.#healthySinceMs = Math.max(this.#healthySinceMs, nowMs);
+    if (this.#work && nowMs - this.#work.sinceMs > heartbeatMs) this.#work.wasPaused = true;
   }
 
   /**
@@ -219,8 +227,10 @@ export class GroupRunner {
     nowMs: number,
   ): Promise<number | 'wait' | 'none'> {
     const { intervalMs } = group;
-    this.#notePause();
     const progress = await this.#readProgress(group, nowMs);
+    this.#notePause();
+    // `nowMs` lies before the pause, which would then not count as an outage.
+    if (this.#work?.wasPaused) return 'wait';
     const newestMs = this.#noteGaps(group, progress, nowMs);
     if (newestMs !== undefined)
       await this.evaluator.openSeries.handOver(group, newestMs - group.queryOffsetMs, this.#ports);

@@ -2,7 +2,7 @@
 // windows), so that a batch covers one range of time. Open windows are skipped without a look at each of their many marks.
 import { windowMs } from '../../base/index.ts';
 import { digestsMax, type NodeName, type Scope } from '../contracts.ts';
-import type { Mark, MarkFilter, ScopedMark } from '../marks/index.ts';
+import type { LayerSummary, Mark, MarkFilter, ScopedMark } from '../marks/index.ts';
 import type { Topology } from '../topology.ts';
 import { HintPauses } from './hint-pauses.ts';
 import { LateWrites } from './late-writes.ts';
@@ -69,10 +69,12 @@ export class BatchPicker {
     if (this.#urgent.length < urgentMax && !this.#isOpen(scope.windowStartMs)) this.#urgent.push(scope);
   }
 
-  /** True if the last search has found no mark that is due, and none has changed since. */
-  get isIdle(): boolean {
+  /** The usual state: there are marks, and all of them wait for the end of their window. */
+  get waitsForWindow(): boolean {
     const { marks, unsettledSince } = this.#context.state;
-    return marks.layers().every(({ windowStartMs, shape }) => this.#isIdle(windowStartMs, shape, unsettledSince));
+    const waits = ({ windowStartMs, shape }: LayerSummary): boolean =>
+      this.#isOpen(windowStartMs) && this.#isIdle(windowStartMs, shape, unsettledSince);
+    return marks.count > 0 && marks.layers().every(waits);
   }
 
   dueCount(): number {

@@ -75,7 +75,7 @@ export class Repairer {
 
   start(): void {
     const { state, timing } = this.#context;
-    const periodMs = this.#picker.isIdle ? timing.exchangeIntervalMs : timing.repairIntervalMs;
+    const periodMs = this.#picker.waitsForWindow ? timing.exchangeIntervalMs : timing.repairIntervalMs;
     this.#timer = onNextTick(state.clock, periodMs, () => void this.#run());
   }
 
