@@ -1,6 +1,6 @@
 // Tells whether a call on a path could hang, without making such a call. It follows the path name by name, and looks at the table of mounts
 // before each step, so it touches only file systems of this machine. Outside Linux, every path counts as a share.
-import { lstatSync, readdirSync, readFileSync, readlinkSync, type Stats } from 'node:fs';
+import { lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { isAbsolute, join, matchesGlob } from 'node:path';
 import { reportIfBug } from '../base/index.ts';
 
@@ -10,24 +10,21 @@ const localTypes =
 /** As in Linux. */
 const linksMax = 40;
 
-/** Kept only for the calls of one moment: a share may be mounted at any time. */
-let known: ReadonlyMap<string, string> | undefined;
+/** As it was last read. The types are by mount point; of several mounts at one point, the last one counts. */
+let mounts = { text: '', types: new Map<string, string>() };
 
-/** For the same moment. Most files of a configuration lie in one folder. */
-const knownFolders = new Map<string, Stats>();
+/** The real paths of local folders, only for the calls of one moment: a share may be mounted at any time. */
+let localFolders: Map<string, string> | undefined;
 
-/** By mount point. Of several mounts at one point, the last one counts. */
-function mountTypes(): ReadonlyMap<string, string> {
-  if (known) return known;
-  knownFolders.clear();
-  queueMicrotask(() => (known = undefined));
-  const lines = unlessFailing(() => readFileSync('/proc/self/mounts', 'utf8').trim().split('\n')) ?? [];
-  const entries = lines.map((line) => {
+function readMounts(): void {
+  const text = unlessFailing(() => readFileSync('/proc/self/mounts', 'utf8').trim()) ?? '';
+  if (text === mounts.text) return;
+  const entries = (text ? text.split('\n') : []).map((line) => {
     const [, point = '', type = ''] = line.split(' ');
     const unescaped = point.replaceAll(/\\([0-7]{3})/g, (_, digits) => String.fromCharCode(Number.parseInt(digits, 8)));
     return [unescaped, type] as const;
   });
-  return (known = new Map(entries));
+  mounts = { text, types: new Map(entries) };
 }
 
 /** A path that is missing or forbidden does not hang. The call that follows reports it. */
@@ -41,19 +38,28 @@ function unlessFailing<Result>(call: () => Result): Result | undefined {
 
 /** A name for what the path depends on, such as the mount point of its share. Undefined: it is local. */
 export function shareOf(path: string): string | undefined {
-  const types = mountTypes();
+  if (!localFolders) {
+    readMounts();
+    localFolders = new Map();
+    queueMicrotask(() => (localFolders = undefined));
+  }
+  const { types } = mounts;
   if (types.size === 0) return 'files';
-  const names = (isAbsolute(path) ? path : `${process.cwd()}/${path}`).split('/');
+  const absolute = isAbsolute(path) ? path : `${process.cwd()}/${path}`;
+  // Most files of a configuration lie in one folder.
+  const parent = absolute.slice(0, absolute.lastIndexOf('/') + 1);
+  const start = localFolders.get(parent);
+  const names = absolute.slice(start ? parent.length : 0).split('/');
   // The root counts as local: if it hangs, so does the program's own code.
-  for (let folder = '/', linksCount = 0; names.length > 0 && linksCount <= linksMax;) {
+  for (let folder = start ?? '/', linksCount = 0; names.length > 0 && linksCount <= linksMax;) {
+    if (names.length === 1 && !localFolders.has(parent)) localFolders.set(parent, folder);
     const next = join(folder, names.shift() as string);
     if (next !== '/' && !localTypes.test(types.get(next) ?? 'rootfs')) {
       // An automounter has several shares below its own mount.
       const whole = join(next, ...names, '/');
       return [...types.keys()].findLast((point) => whole.startsWith(`${point}/`)) ?? next;
     }
-    const found = knownFolders.get(next) ?? unlessFailing(() => lstatSync(next));
-    if (found?.isDirectory()) knownFolders.set(next, found);
+    const found = unlessFailing(() => lstatSync(next));
     // Opening a named pipe waits for a writer.
     if (!found || found.isFIFO()) return found && 'pipes';
     const target = found.isSymbolicLink() ? unlessFailing(() => readlinkSync(next)) : undefined;

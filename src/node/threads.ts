@@ -2,7 +2,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
 import { reportIfBug, secondMs, TimbalaError } from '../base/index.ts';
-import type { ProfileCall, ProfileKind, ThreadName, ThreadProfile, Threads, ThreadUsage } from '../ports/index.ts';
+import {
+  type ProfileCall,
+  type ProfileKind,
+  type ThreadName,
+  type ThreadProfile,
+  type Threads,
+  type ThreadUsage,
+  untilTickMs,
+} from '../ports/index.ts';
 import { MainGauge, type ThreadGauge, WorkerGauge } from './thread-gauges.ts';
 import type { StopSampler } from './thread-samplers.ts';
 
@@ -39,14 +47,13 @@ export class ProcessThreads implements Threads {
   readonly #seats: Seat[] = [];
   readonly #closed = new AbortController();
   #recording: Recording | undefined;
-  #probedMs = performance.now();
   #probesCount = 0;
 
   constructor() {
     const name = { role: 'main', number: 0 };
     const thread = { ...name, gauge: this.#main, worker: undefined, ended: new Promise<undefined>(() => {}) };
     this.#seats.push({ ...name, earlierCpuSeconds: 0, thread });
-    setInterval(() => this.#probe(), probeMs).unref();
+    this.#probeLater();
   }
 
   get #running(): Thread[] {
@@ -72,15 +79,20 @@ export class ProcessThreads implements Threads {
     return () => this.#recording && within(endingPatienceMs, this.#recording.end(thread));
   }
 
-  #probe(): void {
+  #probeLater(): void {
+    const delayMs = untilTickMs({ nowMs: Date.now }, probeMs);
+    const dueMs = performance.now() + delayMs;
+    setTimeout(() => this.#probe(dueMs), delayMs).unref();
+  }
+
+  #probe(dueMs: number): void {
     const isPeriodOver = ++this.#probesCount % probesPerPeriod === 0;
     for (const { gauge } of this.#running) {
       if (isPeriodOver) gauge.beginPeriod();
       if (gauge instanceof WorkerGauge) gauge.probe();
     }
-    const nowMs = performance.now();
-    this.#main.noteDelay(nowMs - this.#probedMs - probeMs);
-    this.#probedMs = nowMs;
+    this.#main.noteDelay(performance.now() - dueMs);
+    this.#probeLater();
   }
 
   async usage(): Promise<ThreadUsage[]> {

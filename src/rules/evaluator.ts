@@ -42,8 +42,8 @@ interface Step {
   readonly samples: readonly RuleSample[];
   readonly state?: RuleState;
   readonly resultsCount: number;
-  /** True if it has neither series nor alerts, and had none at the slot before. Any node finds that state without its completion. */
-  readonly isIdle?: boolean;
+  /** True if it has the same series as at the slot before, and no alerts. Any node finds that state without its completion. */
+  readonly isSteady?: boolean;
   error: string;
 }
 
@@ -190,7 +190,7 @@ export class GroupEvaluator {
     const isUsualTurn = (): boolean =>
       before === this.#states.get(rule.id) && before.timeMs === timeMs - group.intervalMs;
     if (result.samples.length + unended.length + before.alerts.size === 0 && isUsualTurn())
-      return { rule, samples: [], state: { ...before, timeMs }, resultsCount: 0, error: '', isIdle: true };
+      return { rule, samples: [], state: { ...before, timeMs }, resultsCount: 0, error: '', isSteady: true };
     const stepOf = (
       samples: readonly RuleSample[],
       resultsCount: number,
@@ -205,7 +205,10 @@ export class GroupEvaluator {
     });
     if (rule.kind === 'recording') {
       const samples = recorded(rule, group.limit, result.samples);
-      return samples instanceof Error ? samples : stepOf(samples, samples.length);
+      if (samples instanceof Error) return samples;
+      const step = stepOf(samples, samples.length);
+      const hasSameSeries = step.samples.length === samples.length && samples.length === before.outputs.length;
+      return { ...step, isSteady: hasSameSeries && isUsualTurn() };
     }
     const seen = await sighted(rule, group, result.samples, slotMs, this.#ports);
     if (seen instanceof Error) return seen;
@@ -260,7 +263,7 @@ export class GroupEvaluator {
     const completions = steps.flatMap(({ rule, state, resultsCount }) =>
       state ? completionOf(group, rule.id, state.timeMs, resultsCount) : [],
     );
-    if (terms.unhurried && steps.every(({ isIdle }) => isIdle)) {
+    if (terms.unhurried && steps.every(({ isSteady }) => isSteady)) {
       terms.unhurried.push(...completions);
       return true;
     }

@@ -21,21 +21,13 @@ export function expositionText(families: readonly MetricFamily[]): string {
 
 const escapeHelp = (text: string): string => text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n');
 
-export interface SeriesValue {
-  readonly labels: Labels;
-  readonly value: number;
-}
-
-/** The series that a scrape of these families would store, with the labels of `target` (job, instance). */
-export function familySeries(
-  families: readonly MetricFamily[],
+/** What a scrape would store a sample under: its name, its names and values of labels, and those of `target` (job, instance). */
+export function scrapedLabels(
+  name: string,
+  pairs: readonly string[],
   target: Readonly<Record<string, string>>,
-): SeriesValue[] {
-  return families.flatMap(({ name, samples }) =>
-    samples.map(({ suffix, labels, value }) => {
-      const entries: [string, string][] = [[metricNameLabel, name + suffix], ...Object.entries(target)];
-      for (let i = 0; i < labels.length; i += 2) entries.push([labels[i] ?? '', labels[i + 1] ?? '']);
-      return { labels: Labels.of(entries), value };
-    }),
-  );
+): Labels {
+  const entries: [string, string][] = [[metricNameLabel, name], ...Object.entries(target)];
+  for (let i = 0; i < pairs.length; i += 2) entries.push([pairs[i] ?? '', pairs[i + 1] ?? '']);
+  return Labels.of(entries);
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expositionText, familySeries } from './exposition.ts';
+import { expositionText, scrapedLabels } from './exposition.ts';
 import { Registry } from './registry.ts';
 
 test('the text format escapes help and label values and sorts families', () => {
@@ -36,15 +36,9 @@ test('a counter without labels exists from the start, one with labels after its 
   assert.deepEqual(counts, ['plain_total 1', 'labelled_total 0']);
 });
 
-test('series of families have the name with its suffix, and the target labels', () => {
-  const registry = new Registry();
-  registry.histogram('h', 'h', [1]).observe(3);
-  const series = familySeries(registry.families(), { job: 'timbala', instance: 'a:1' });
-  assert.equal(series[0]?.labels.toString(), 'h_bucket{instance="a:1", job="timbala", le="1"}');
-  assert.deepEqual(
-    series.map(({ value }) => value),
-    [0, 1, 3, 1],
-  );
+test('a stored sample has its own labels and those of the target', () => {
+  const labels = scrapedLabels('h_bucket', ['le', '1'], { job: 'timbala', instance: 'a:1' });
+  assert.equal(labels.toString(), 'h_bucket{instance="a:1", job="timbala", le="1"}');
 });
 
 test('a metric name can be registered only once', () => {

@@ -4,19 +4,21 @@
 // A job of the cluster may scrape this node under the same labels. A series must have one writer, so the node leaves `up` to that job,
 // and while the job's scrapes work, all other series too.
 import type { ShownTarget } from '../../api/index.ts';
-import { errorMessage, reportIfBug, secondMs } from '../../base/index.ts';
-import { Labels, metricNameLabel, ownJob } from '../../model/index.ts';
+import { errorMessage, minuteMs, reportIfBug, secondMs } from '../../base/index.ts';
+import { Labels, ownJob } from '../../model/index.ts';
 import { type Clock, type Log, type Timer, waitAtMost } from '../../ports/index.ts';
-import { encodeWriteRequest, wrapSnappy } from '../../wire/index.ts';
+import { encodeLabelFields, encodeWriteRequest, wrapSnappy, WriteRequestBuilder } from '../../wire/index.ts';
 import type { BodyQueue } from './body-queue.ts';
 import { selfScrapeIntervalMs } from '../bounds.ts';
-import { familySeries } from '../metrics/exposition.ts';
+import { scrapedLabels } from '../metrics/exposition.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 
 type JobHealth = ShownTarget['health'] | undefined;
 
 /** For a member that does not answer. The last answer then counts. */
 const patienceMs = 2 * secondMs;
+/** Metadata is sent once a minute, as Prometheus sends it. */
+const writesPerMetadata = minuteMs / selfScrapeIntervalMs;
 
 export class SelfScrape {
   readonly #queue: BodyQueue;
@@ -25,6 +27,9 @@ export class SelfScrape {
   readonly #target: Readonly<Record<string, string>>;
   readonly #collect: () => Promise<readonly MetricFamily[]>;
   readonly #askJobs: (labels: Labels) => Promise<JobHealth>;
+  /** The encoded labels of the series of the last write. */
+  #labelFields = new Map<string, Uint8Array>();
+  #writesCount = 0;
   #health: JobHealth;
   #timer: Timer | undefined;
   #isStopped = false;
@@ -74,15 +79,24 @@ export class SelfScrape {
   }
 
   async #write(families: readonly MetricFamily[], timestampMs: number): Promise<void> {
-    const up = { labels: Labels.of({ [metricNameLabel]: 'up', ...this.#target }), value: 1 };
-    const series = [...familySeries(families, this.#target), ...(this.#health ? [] : [up])].map(
-      ({ labels, value }) => ({
-        labels: labels.pairs,
-        timestampsMs: [timestampMs],
-        values: Float64Array.of(value),
-      }),
-    );
-    const metadata = families.map(({ name, type, help }) => ({ metric: name, type, help, unit: '' }));
-    await this.#queue.append(wrapSnappy(encodeWriteRequest(series, metadata)));
+    const request = new WriteRequestBuilder();
+    const known = this.#labelFields;
+    this.#labelFields = new Map();
+    const [timestampsMs, values] = [[timestampMs], new Float64Array(1)];
+    const add = (name: string, pairs: readonly string[], value: number): void => {
+      const key = `${name}\0${pairs.join('\0')}`;
+      const fields = known.get(key) ?? encodeLabelFields(scrapedLabels(name, pairs, this.#target).entries());
+      this.#labelFields.set(key, fields);
+      request.addSeries(fields, timestampsMs, values.fill(value));
+    };
+    for (const { name, samples } of families)
+      for (const { suffix, labels, value } of samples) add(name + suffix, labels, value);
+    if (!this.#health) add('up', [], 1);
+    const isDescribed = this.#writesCount % writesPerMetadata === 0 || known.size !== this.#labelFields.size;
+    const metadata = isDescribed
+      ? families.map(({ name, type, help }) => ({ metric: name, type, help, unit: '' }))
+      : [];
+    await this.#queue.append(wrapSnappy([request.take(), encodeWriteRequest([], metadata)]));
+    this.#writesCount++;
   }
 }

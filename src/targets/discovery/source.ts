@@ -1,7 +1,7 @@
 // What all discoveries share. A source that fails keeps its last targets.
 import { errorText, reportIfBug } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
-import { type DnsAddress, type Random, sleep } from '../../ports/index.ts';
+import { type DnsAddress, type Random, sleep, untilTickMs } from '../../ports/index.ts';
 import type { ClientPorts } from '../client/job-client.ts';
 import type { WorkPacer } from './pacer.ts';
 import type { DiscoveriesSettings } from '../discovery-keys.ts';
@@ -62,6 +62,8 @@ export type Poll = (stop: AbortSignal, fail: (reason: string) => void) => Promis
 
 /** Sooner than usual after a failure. */
 const repeatMsMax = 15_000;
+/** Such frequent polls wake the thread together with other work. Rarer ones stay apart, so that members do not ask a server at once. */
+const tickedMsMax = 2000;
 /** What jobs note about a group. Its text counts twice, because that of a file is kept too. */
 const groupBytes = 200;
 
@@ -98,7 +100,8 @@ export class PolledSource implements TargetSource {
       if (failure && failure !== this.failure) onFailure(failure);
       this.failure = failure;
       if (hasChanged) onChange();
-      await sleep(clock, failure ? Math.min(everyMs, repeatMsMax) : everyMs);
+      const pauseMs = failure ? Math.min(everyMs, repeatMsMax) : everyMs;
+      await sleep(clock, pauseMs <= tickedMsMax ? untilTickMs(clock, pauseMs) : pauseMs);
     }
   }
 
