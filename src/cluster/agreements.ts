@@ -4,11 +4,11 @@ import type { Clock } from '../ports/index.ts';
 import type { NodeName } from './contracts.ts';
 
 export class Agreements {
-  readonly #clock: Clock;
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #validMs: number;
   readonly #last = new Map<NodeName, { readonly digest: string; readonly atMs: number }>();
 
-  constructor(clock: Clock, validMs: number) {
+  constructor(clock: Pick<Clock, 'monotonicMs'>, validMs: number) {
     this.#clock = clock;
     this.#validMs = validMs;
   }

@@ -1,10 +1,11 @@
 // /sys plays the share: it is mounted on every Linux, and its type is not among the local ones.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { after, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { withFiles } from '../ports/index.ts';
 import { operatorFiles } from './operator-files.ts';
 import { shareOf, shareOfPattern } from './shares.ts';
@@ -48,4 +49,14 @@ test('a parser gets local files at once, and those of a share when they have bee
     withFiles(operatorFiles, ({ readText }) => readText(at('far/none'), 'WEB_CONFIG')),
     /WEB_CONFIG: \S+far\/none can't be read: ENOENT/,
   );
+});
+
+test('a file that has rested is read again after a change that keeps its size and its time', async (t) => {
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 60_000 });
+  for (const text of ['one', 'two']) {
+    await sleep(20);
+    writeFileSync(at('rested'), text);
+    utimesSync(at('rested'), 1, 1);
+    assert.equal(await operatorFiles.readText(at('rested')), text);
+  }
 });
