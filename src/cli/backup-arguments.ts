@@ -5,9 +5,9 @@ import { parseDurationMs } from '../server/index.ts';
 import {
   commandHelp,
   CommandOptions,
+  type CommandSyntax,
   type Environment,
   type HelpCommand,
-  httpAddressOf,
   httpAddressOption,
   type OptionTable,
 } from './command-options.ts';
@@ -78,12 +78,7 @@ export type BackupAction =
 
 export type BackupCommand = { readonly kind: 'backups' } & BackupAction;
 
-interface Syntax {
-  readonly usage: string;
-  readonly about: string;
-  readonly options: OptionTable;
-  parse(options: CommandOptions, environment: Environment): BackupAction;
-}
+type Syntax = CommandSyntax<BackupAction>;
 
 const from: OptionTable = { from: ['URL', 'the backup location: s3://BUCKET/PREFIX, or a directory'] };
 const named: OptionTable = { backup: ['NAME', 'a name from timbala backup list; by default the newest complete one'] };
@@ -130,10 +125,10 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
         'uses the backup location even if it belongs to another cluster or a clone, has lost its backups, or lacks parent folders',
       ],
     },
-    parse: (options, environment) => ({
+    parse: (options) => ({
       action: 'save',
       place: placeOf(options, 'to'),
-      httpAddress: httpAddressOf(options, environment),
+      httpAddress: options.httpAddress,
       isPartial: options.has('partial'),
       takesOver: options.has('take-over'),
     }),
@@ -190,11 +185,11 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
       'Adds the samples of a backup to the cluster of a running node, which may have any size. Selectors such as up{job="a"} choose\n' +
       'series. The newest day comes first. After an interruption, run it again: it continues.',
     options: { ...from, ...named, ...times, ...deleted, ...tenant, ...documents, 'http-addr': httpAddressOption },
-    parse: (options, environment) =>
-      documentsOf(options, environment) ?? {
+    parse: (options) =>
+      documentsOf(options) ?? {
         action: 'restore',
         origin: backupOf(options),
-        httpAddress: httpAddressOf(options, environment),
+        httpAddress: options.httpAddress,
         ...transferOf(options, options.words),
       },
   },
@@ -245,7 +240,7 @@ export function parseBackupCommand(argv: readonly string[], environment: Environ
   const name = argv.slice(0, wordsCount).join(' ');
   const { usage, about, options: own, parse } = syntaxes[name] as Syntax;
   const table = { ...own, ...objectOptions };
-  const options = new CommandOptions(argv.slice(wordsCount), table, usage);
+  const options = new CommandOptions(argv.slice(wordsCount), table, usage, environment);
   if (options.isHelpWanted)
     return { kind: 'help', text: commandHelp(usage, `${about}\nSee docs/operating/backups.md.`, table) };
   if (name.startsWith('backup') && options.words.length > 0) throw options.refuse('it takes only options');
@@ -282,7 +277,7 @@ function transferOf(
 }
 
 /** Undefined if no document is named. */
-function documentsOf(options: CommandOptions, environment: Environment): DocumentsAction | undefined {
+function documentsOf(options: CommandOptions): DocumentsAction | undefined {
   const [names, isPrinted, isConfirmed] = [options.all('document'), options.has('print'), options.has('yes')];
   if (names.length === 0) {
     if (isPrinted || isConfirmed) throw options.refuse(`--${isPrinted ? 'print' : 'yes'} needs --document`);
@@ -292,8 +287,14 @@ function documentsOf(options: CommandOptions, environment: Environment): Documen
     throw options.refuse(
       '--document brings no samples, so it takes no selector, --start, --end, --deleted or --tenant',
     );
-  const httpAddress = httpAddressOf(options, environment);
-  return { action: 'documents', origin: backupOf(options), httpAddress, names, isPrinted, isConfirmed };
+  return {
+    action: 'documents',
+    origin: backupOf(options),
+    httpAddress: options.httpAddress,
+    names,
+    isPrinted,
+    isConfirmed,
+  };
 }
 
 function keepOf(options: CommandOptions): KeepRule {

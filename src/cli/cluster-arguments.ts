@@ -6,7 +6,6 @@ import {
   CommandOptions,
   type Environment,
   type HelpCommand,
-  httpAddressOf,
   httpAddressOption,
   isHelpOption,
   type OptionTable,
@@ -100,16 +99,15 @@ export function parseClusterCommand(argv: readonly string[], environment: Enviro
   }
   const action = clusterActions.find((each) => each === actionText);
   const table = { 'http-addr': httpAddressOption, ...(action && helpOf(action).options) };
-  const given = new CommandOptions(rest, table, clusterUsage);
+  const given = new CommandOptions(rest, table, clusterUsage, environment);
   if (!action || given.words.length !== Number(action === 'remove')) throw given.refuse(argv.join(' '));
   const [node = ''] = given.words;
-  const httpAddress = httpAddressOf(given, environment);
   const [isForced, waitText] = [given.has('force'), given.one('wait')];
   return {
     kind: 'cluster',
     action,
     node,
-    httpAddress,
+    httpAddress: given.httpAddress,
     isForced,
     ...(waitText !== undefined && { waitMs: parseWait(waitText) }),
   };

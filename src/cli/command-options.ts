@@ -26,9 +26,6 @@ export const httpAddressOption: OptionTable[string] = [
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-export const httpAddressOf = (options: CommandOptions, environment: Environment): string =>
-  options.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
-
 export const isHelpOption = (argument: string | undefined): boolean => argument === '--help' || argument === '-h';
 
 export interface HelpCommand {
@@ -40,11 +37,13 @@ export class CommandOptions {
   /** Arguments that are not options. */
   readonly words: readonly string[];
   readonly isHelpWanted: boolean;
+  /** Of the node that is asked. */
+  readonly httpAddress: string;
   readonly #usage: string;
   readonly #given = new Map<string, string[]>();
 
   /** Throws COMMAND_INVALID. */
-  constructor(argv: readonly string[], table: OptionTable, usage: string) {
+  constructor(argv: readonly string[], table: OptionTable, usage: string, environment: Environment) {
     this.#usage = usage;
     const options = Object.fromEntries(
       Object.entries(table).map(([name, [placeholder]]) => [
@@ -66,6 +65,7 @@ export class CommandOptions {
       this.#given.set(name, [...this.all(name), value ?? '']);
     }
     this.isHelpWanted = this.has('help') || this.has('h');
+    this.httpAddress = this.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
   }
 
   refuse(what: string): TimbalaError {
@@ -101,3 +101,21 @@ export function commandHelp(usage: string, about: string, table: OptionTable): s
   );
   return `Usage: ${usage}\n\n${about}\n\nOptions\n${rows.join('')}`;
 }
+
+export interface CommandSyntax<Command> {
+  readonly usage: string;
+  readonly about: string;
+  readonly options: OptionTable;
+  /** Whether the word `help` asks for the help. Other commands may take a file of that name. */
+  readonly hasHelpWord?: boolean;
+  parse(options: CommandOptions, environment: Environment): Command;
+}
+
+/** The parser throws COMMAND_INVALID. */
+export const parserOf =
+  <Command>({ usage, about, options, hasHelpWord, parse }: CommandSyntax<Command>) =>
+  (argv: readonly string[], environment: Environment): Command | HelpCommand => {
+    const given = new CommandOptions(argv, options, usage, environment);
+    const isHelp = given.isHelpWanted || (hasHelpWord && given.words[0] === 'help');
+    return isHelp ? { kind: 'help', text: commandHelp(usage, about, options) } : parse(given, environment);
+  };

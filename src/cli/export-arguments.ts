@@ -5,15 +5,7 @@ import {
   exportFormats,
   type ExportRange,
 } from '../export/index.ts';
-import {
-  commandHelp,
-  CommandOptions,
-  type Environment,
-  type HelpCommand,
-  httpAddressOf,
-  httpAddressOption,
-  type OptionTable,
-} from './command-options.ts';
+import { httpAddressOption, parserOf } from './command-options.ts';
 import { tenantOf, tenantOption } from './tenant-option.ts';
 import { timeOption } from './time-option.ts';
 
@@ -32,49 +24,44 @@ export interface ExportCommand {
   readonly isPartial: boolean;
 }
 
-const exportUsage =
-  'timbala export [SELECTOR]… [--format=FORMAT] [--output=PATH] [--start=TIME] [--end=TIME] [--http-addr=HOST:PORT]';
-
-const table: OptionTable = {
-  format: [formatNames.join('|'), 'by default, the ending of the file name decides'],
-  output: [
-    'PATH',
-    'the file to write, compressed if it ends with .gz; by default standard output. For tsdb an empty directory',
-  ],
-  start: [
-    'TIME',
-    'start of the time range, such as 2024-01-31T13:00:00Z, 2024-01-31 (UTC) or 1706706000; by default the oldest sample',
-  ],
-  end: ['TIME', 'end of the time range, in the same form'],
-  'http-addr': httpAddressOption,
-  ...tenantOption,
-  partial: ['', 'if nodes are down or data is damaged, exports the rest; without this option, that is an error'],
-};
-
-/** Throws COMMAND_INVALID. */
-export function parseExportCommand(argv: readonly string[], environment: Environment): ExportCommand | HelpCommand {
-  const options = new CommandOptions(argv, table, exportUsage);
-  if (options.isHelpWanted) {
-    const about =
-      'Exports samples of a running node or its cluster: those that match a selector such as up{job="a"}, or all without one.\n' +
-      'timbala import reads them back. See docs/operating/exporting.md.';
-    return { kind: 'help', text: commandHelp(exportUsage, about, table) };
-  }
-  const [startMs, endMs] = [timeOption(options, 'start'), timeOption(options, 'end')];
-  const output = options.one('output');
-  const format = options.choice('format', formatNames) ?? formatOf(output);
-  if (!format) throw options.refuse(`the format is missing: --format=${formatNames.join('|')}`);
-  return {
-    kind: 'export',
-    selectors: options.words.length > 0 ? options.words : ['{__name__!=""}'],
-    format,
-    output,
-    range: { ...(startMs !== undefined && { startMs }), ...(endMs !== undefined && { endMs }) },
-    isPartial: options.has('partial'),
-    httpAddress: httpAddressOf(options, environment),
-    tenant: tenantOf(options),
-  };
-}
+export const parseExportCommand = parserOf<ExportCommand>({
+  usage:
+    'timbala export [SELECTOR]… [--format=FORMAT] [--output=PATH] [--start=TIME] [--end=TIME] [--http-addr=HOST:PORT]',
+  about:
+    'Exports samples of a running node or its cluster: those that match a selector such as up{job="a"}, or all without one.\n' +
+    'timbala import reads them back. See docs/operating/exporting.md.',
+  options: {
+    format: [formatNames.join('|'), 'by default, the ending of the file name decides'],
+    output: [
+      'PATH',
+      'the file to write, compressed if it ends with .gz; by default standard output. For tsdb an empty directory',
+    ],
+    start: [
+      'TIME',
+      'start of the time range, such as 2024-01-31T13:00:00Z, 2024-01-31 (UTC) or 1706706000; by default the oldest sample',
+    ],
+    end: ['TIME', 'end of the time range, in the same form'],
+    'http-addr': httpAddressOption,
+    ...tenantOption,
+    partial: ['', 'if nodes are down or data is damaged, exports the rest; without this option, that is an error'],
+  },
+  parse(options) {
+    const [startMs, endMs] = [timeOption(options, 'start'), timeOption(options, 'end')];
+    const output = options.one('output');
+    const format = options.choice('format', formatNames) ?? formatOf(output);
+    if (!format) throw options.refuse(`the format is missing: --format=${formatNames.join('|')}`);
+    return {
+      kind: 'export',
+      selectors: options.words.length > 0 ? options.words : ['{__name__!=""}'],
+      format,
+      output,
+      range: { ...(startMs !== undefined && { startMs }), ...(endMs !== undefined && { endMs }) },
+      isPartial: options.has('partial'),
+      httpAddress: options.httpAddress,
+      tenant: tenantOf(options),
+    };
+  },
+});
 
 function formatOf(output: string | undefined): ExportFormatName | undefined {
   const ending = /\.(\w+)(?:\.gz)?$/.exec(output?.toLowerCase() ?? '')?.[1];

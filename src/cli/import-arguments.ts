@@ -11,15 +11,7 @@ import {
 } from '../import/index.ts';
 import { compileRegex } from '../model/index.ts';
 import type { ObjectPlace } from '../ports/index.ts';
-import {
-  commandHelp,
-  CommandOptions,
-  type Environment,
-  type HelpCommand,
-  httpAddressOf,
-  httpAddressOption,
-  type OptionTable,
-} from './command-options.ts';
+import { type CommandOptions, httpAddressOption, parserOf } from './command-options.ts';
 import { tenantOf, tenantOption } from './tenant-option.ts';
 import { objectOptions, objectPlace } from './object-options.ts';
 import { timeOption } from './time-option.ts';
@@ -44,44 +36,6 @@ export interface ImportCommand {
   readonly reading: TextReading & { readonly time?: number | 'now' | undefined };
 }
 
-const importUsage =
-  'timbala import DIRECTORY|s3://BUCKET/PREFIX|FILE|- [--label=NAME=VALUE]… [--http-addr=HOST:PORT] [--dry-run] [OPTION]…';
-
-const table: OptionTable = {
-  label: ['NAME=VALUE', 'adds the label to each series that does not have it; repeat the option for each'],
-  'http-addr': httpAddressOption,
-  ...tenantOption,
-  'dry-run': ['', 'reads and checks everything, and sends nothing'],
-  after: ['BLOCK', 'continues an interrupted import of a directory or a bucket after this block'],
-  counter: ['REGEX', 'in downsampled blocks of Thanos, metrics with these names are counters; can be repeated'],
-  gauge: ['REGEX', 'the same for gauges'],
-  ...objectOptions,
-  format: [textFormatNames.join('|'), 'format of a text file, if its name and its first line do not show it'],
-  encoding: ['NAME', 'encoding of text that is not UTF-8, such as windows-1252'],
-  time: ['TIME', 'time of samples without one, as on a page of metrics: now, or such as 2024-01-31T13:00:00Z'],
-  'time-unit': [timeUnits.join('|'), 'unit of times since 1970, if they have too few digits to show it'],
-  'time-zone': ['ZONE', 'time zone of dates without one: UTC, +02:00 or a name such as Europe/Berlin'],
-  escapes: [
-    escapeStyles.join('|'),
-    'whether \\t and \\x1b in labels are kept, or are characters as promtool writes them',
-  ],
-  decimal: [decimalSigns.join('|'), 'CSV: the decimal separator'],
-  'letter-case': [letterCases.join('|'), 'CSV: whether names of labels in capitals are kept'],
-  'time-column': ['NAME', 'CSV: the column of times, if it is not called time'],
-  'value-column': ['NAME', 'CSV: the column of values, if it is not called value'],
-  'metric-column': ['NAME', 'CSV: the column of metric names, if it is not called metric'],
-  'column-label': ['LABEL', 'CSV with a column for each series: the label that gets the column names as values'],
-};
-
-const importHelp = (): string =>
-  commandHelp(
-    importUsage,
-    'Sends old samples to a running node: the data directory of a Prometheus, a bucket of Thanos or Mimir,\n' +
-      'or a text file (OpenMetrics, JSON, CSV).\n' +
-      'See docs/operating/importing.md.',
-    table,
-  );
-
 function patternsOf(options: CommandOptions, name: string): readonly string[] {
   for (const pattern of options.all(name)) {
     try {
@@ -93,41 +47,71 @@ function patternsOf(options: CommandOptions, name: string): readonly string[] {
   return options.all(name);
 }
 
-/** Throws COMMAND_INVALID. */
-export function parseImportCommand(argv: readonly string[], environment: Environment): ImportCommand | HelpCommand {
-  const options = new CommandOptions(argv, table, importUsage);
-  if (options.isHelpWanted) return { kind: 'help', text: importHelp() };
-  const labels = options.all('label').map((given): [string, string] => {
-    const [, name, value] = /^([^=]+)=(.*)$/s.exec(given) ?? [];
-    if (name === undefined || value === undefined) throw options.refuse(`--label=${given} has no NAME=VALUE`);
-    return [name, value];
-  });
-  const [path, ...more] = options.words;
-  if (path === undefined || more.length > 0)
-    throw options.refuse(`${options.words.length} directories or files are named`);
-  return {
-    kind: 'import',
-    path,
-    bucket: /^\w+:\/\//.test(path) ? objectPlace(path, options) : undefined,
-    httpAddress: httpAddressOf(options, environment),
-    tenant: tenantOf(options),
-    labels,
-    after: options.one('after') ?? '',
-    kinds: { counter: patternsOf(options, 'counter'), gauge: patternsOf(options, 'gauge') },
-    isDryRun: options.has('dry-run'),
-    reading: {
-      format: options.choice('format', textFormatNames),
-      encoding: options.one('encoding'),
-      time: options.one('time') === 'now' ? 'now' : timeOption(options, 'time'),
-      timeUnit: options.choice('time-unit', timeUnits),
-      timeZone: options.one('time-zone'),
-      escapes: options.choice('escapes', escapeStyles),
-      decimal: options.choice('decimal', decimalSigns),
-      letterCase: options.choice('letter-case', letterCases),
-      timeColumn: options.one('time-column'),
-      valueColumn: options.one('value-column'),
-      metricColumn: options.one('metric-column'),
-      columnLabel: options.one('column-label'),
-    },
-  };
-}
+export const parseImportCommand = parserOf<ImportCommand>({
+  usage:
+    'timbala import DIRECTORY|s3://BUCKET/PREFIX|FILE|- [--label=NAME=VALUE]… [--http-addr=HOST:PORT] [--dry-run] [OPTION]…',
+  about:
+    'Sends old samples to a running node: the data directory of a Prometheus, a bucket of Thanos or Mimir,\n' +
+    'or a text file (OpenMetrics, JSON, CSV).\n' +
+    'See docs/operating/importing.md.',
+  options: {
+    label: ['NAME=VALUE', 'adds the label to each series that does not have it; repeat the option for each'],
+    'http-addr': httpAddressOption,
+    ...tenantOption,
+    'dry-run': ['', 'reads and checks everything, and sends nothing'],
+    after: ['BLOCK', 'continues an interrupted import of a directory or a bucket after this block'],
+    counter: ['REGEX', 'in downsampled blocks of Thanos, metrics with these names are counters; can be repeated'],
+    gauge: ['REGEX', 'the same for gauges'],
+    ...objectOptions,
+    format: [textFormatNames.join('|'), 'format of a text file, if its name and its first line do not show it'],
+    encoding: ['NAME', 'encoding of text that is not UTF-8, such as windows-1252'],
+    time: ['TIME', 'time of samples without one, as on a page of metrics: now, or such as 2024-01-31T13:00:00Z'],
+    'time-unit': [timeUnits.join('|'), 'unit of times since 1970, if they have too few digits to show it'],
+    'time-zone': ['ZONE', 'time zone of dates without one: UTC, +02:00 or a name such as Europe/Berlin'],
+    escapes: [
+      escapeStyles.join('|'),
+      'whether \\t and \\x1b in labels are kept, or are characters as promtool writes them',
+    ],
+    decimal: [decimalSigns.join('|'), 'CSV: the decimal separator'],
+    'letter-case': [letterCases.join('|'), 'CSV: whether names of labels in capitals are kept'],
+    'time-column': ['NAME', 'CSV: the column of times, if it is not called time'],
+    'value-column': ['NAME', 'CSV: the column of values, if it is not called value'],
+    'metric-column': ['NAME', 'CSV: the column of metric names, if it is not called metric'],
+    'column-label': ['LABEL', 'CSV with a column for each series: the label that gets the column names as values'],
+  },
+  parse(options) {
+    const labels = options.all('label').map((given): [string, string] => {
+      const [, name, value] = /^([^=]+)=(.*)$/s.exec(given) ?? [];
+      if (name === undefined || value === undefined) throw options.refuse(`--label=${given} has no NAME=VALUE`);
+      return [name, value];
+    });
+    const [path, ...more] = options.words;
+    if (path === undefined || more.length > 0)
+      throw options.refuse(`${options.words.length} directories or files are named`);
+    return {
+      kind: 'import',
+      path,
+      bucket: /^\w+:\/\//.test(path) ? objectPlace(path, options) : undefined,
+      httpAddress: options.httpAddress,
+      tenant: tenantOf(options),
+      labels,
+      after: options.one('after') ?? '',
+      kinds: { counter: patternsOf(options, 'counter'), gauge: patternsOf(options, 'gauge') },
+      isDryRun: options.has('dry-run'),
+      reading: {
+        format: options.choice('format', textFormatNames),
+        encoding: options.one('encoding'),
+        time: options.one('time') === 'now' ? 'now' : timeOption(options, 'time'),
+        timeUnit: options.choice('time-unit', timeUnits),
+        timeZone: options.one('time-zone'),
+        escapes: options.choice('escapes', escapeStyles),
+        decimal: options.choice('decimal', decimalSigns),
+        letterCase: options.choice('letter-case', letterCases),
+        timeColumn: options.one('time-column'),
+        valueColumn: options.one('value-column'),
+        metricColumn: options.one('metric-column'),
+        columnLabel: options.one('column-label'),
+      },
+    };
+  },
+});

@@ -1,13 +1,12 @@
 // Options of `timbala rules` and `timbala config`.
 import { TimbalaError } from '../base/index.ts';
 import {
-  commandHelp,
-  CommandOptions,
+  type CommandOptions,
   type Environment,
   type HelpCommand,
-  httpAddressOf,
   httpAddressOption,
   type OptionTable,
+  parserOf,
 } from './command-options.ts';
 import { tenantOf, tenantOption } from './tenant-option.ts';
 import { timeOption } from './time-option.ts';
@@ -117,15 +116,14 @@ export function parseRuleCommand(
     if (['help', '--help', '-h'].includes(first)) return { kind: 'help', text };
     throw new TimbalaError('COMMAND_INVALID', `${`${command} ${first}`.trim()}; expected one of\n${rows.trimEnd()}`);
   }
-  const { words, summary, about, options: table }: ActionSyntax = actions[action];
+  const { words, summary, about, options }: ActionSyntax = actions[action];
   const usage = `timbala ${action} ${words} [options]`.replace('  ', ' ');
-  const options = new CommandOptions(rest, table, usage);
-  if (options.isHelpWanted) {
-    return {
-      kind: 'help',
-      text: commandHelp(usage, `${summary.charAt(0).toUpperCase()}${summary.slice(1)}. ${about}`.trim(), table),
-    };
-  }
+  const text = `${summary.charAt(0).toUpperCase()}${summary.slice(1)}. ${about}`.trim();
+  return parserOf({ usage, about: text, options, parse: (given) => commandOf(action, given) })(rest, environment);
+}
+
+function commandOf(action: RuleAction, options: CommandOptions): RuleCommand {
+  const { words } = actions[action];
   const [wantedCount, givenCount] = [words.split(' ').filter(Boolean).length, options.words.length];
   if (givenCount < wantedCount) throw options.refuse(`${words} is missing`);
   if (givenCount > wantedCount && !words.endsWith('…'))
@@ -133,13 +131,12 @@ export function parseRuleCommand(
   const [startMs, endMs] = [timeOption(options, 'start'), timeOption(options, 'end')];
   if (action === 'rules backfill' && startMs === undefined) throw options.refuse('--start is missing');
   if ((endMs ?? Infinity) < (startMs ?? -Infinity)) throw options.refuse('--end is before --start');
-  const httpAddress = httpAddressOf(options, environment);
   return {
     kind: 'rules',
     action,
     words: options.words,
     options,
-    httpAddress,
+    httpAddress: options.httpAddress,
     tenant: tenantOf(options),
     startMs,
     endMs,
