@@ -9,8 +9,9 @@ import { type BenchOptions, loadEndMs, loadOf, Measurements, rotated, scrapeInte
 import { withGroup } from './side-by-side.ts';
 
 const shape = { seriesCount: 21_000, scrapesCount: hourMs / scrapeIntervalMs };
+/** The peers are so slow at `quantile_over_time` that it would hide all other panels. */
 const paths = benchQueries
-  .filter(({ rangeMs }) => rangeMs > 0)
+  .filter(({ rangeMs, text }) => rangeMs > 0 && !text.includes('quantile_over_time'))
   .map(({ text }) => pathOf({ text, rangeMs: hourMs, stepMs: scrapeIntervalMs }, loadEndMs));
 const warmUpTurns = 3;
 const turnsPerRound = 5;

@@ -70,7 +70,7 @@ export function layOutPages() {
       paths.add(linked);
       return `](./${posix.relative(posix.dirname(place), placeOf(linked))}`;
     });
-    write(place, text.replace(/<!-- words: allow -->/g, ''));
+    write(place, text.replace(/ ?<!-- .*? -->/g, ''));
   }
 }
 
