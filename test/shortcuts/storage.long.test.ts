@@ -138,6 +138,23 @@ for (const seed of testSeeds(casesCount(2, 20)))
 
 test('a stale fact is caught', () => assert.rejects(compare(1, new StaleCache(16 * mib)), /step \d+ differs/));
 
+test('lists leave the cache when a flush or a merge has replaced their sources', async () => {
+  const world = await openStore();
+  const { ingester, compactor, reader } = world.storage;
+  const pods = { default: new Rollouts(new SeededRandom(1), world.clock.nowMs()) };
+  const flush = (): Promise<unknown> => ingester.flushNow();
+  for (const replace of [flush, flush, () => compactor.compactNow()]) {
+    await scrape(world, pods, 4);
+    await panelOf(world, 'orders_total', ['default']);
+    await world.clock.runUntil(replace());
+    await panelOf(world, 'orders_total', ['default']);
+    const kept: CachedList[] = [];
+    reader.lists.forget((list) => kept.push(list) > 0);
+    const sources = new Set(kept.map(({ partIds, oldestGeneration }) => `${partIds.join()} ${oldestGeneration}`));
+    assert.equal(sources.size, 1, [...sources].join('; '));
+  }
+});
+
 async function scrapedWorld(): Promise<World> {
   const world = await openStore();
   await scrape(world, { default: new Rollouts(new SeededRandom(1), world.clock.nowMs()) }, 20);

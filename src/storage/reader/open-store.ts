@@ -50,6 +50,7 @@ export class OpenStore {
   readonly #inUse = new Map<number, number>();
   #catalog: Catalog;
   #reportedVersion = 0;
+  #oldestGeneration = 0;
   /** Parts that were reported to the compactor since the last catalog. */
   readonly #suspects = new Set<number>();
   #breathedMs = 0;
@@ -123,6 +124,7 @@ export class OpenStore {
       part.close();
       this.#parts.delete(id);
     }
+    this.lists.forget(({ partIds }) => partIds.some((id) => !named.has(id)));
     const { version } = this.#catalog;
     for (const each of this.#replaced) if (each.version < version) each.part.close();
     this.#replaced = this.#replaced.filter((each) => each.version === version);
@@ -173,7 +175,10 @@ export class OpenStore {
   }
 
   /** Attaches the new heads of a snapshot, and closes heads that no longer exist. */
-  adoptHeads({ heads, liveHeadIds }: HeadSnapshot): void {
+  adoptHeads({ heads, liveHeadIds, generations }: HeadSnapshot): void {
+    const oldest = Math.min(...generations.map(({ generation }) => generation));
+    if (oldest > this.#oldestGeneration) this.lists.forget(({ oldestGeneration }) => oldestGeneration < oldest);
+    this.#oldestGeneration = oldest;
     for (const { headId, memory, lanesCount } of heads) {
       const labelsBytesMax = Math.ceil((headLabelsShare * this.#cacheBytesMax) / lanesCount);
       const reader = HeadReader.attach(this.#options.modules.head, memory);

@@ -14,6 +14,9 @@ interface FoundList {
   readonly members: readonly Uint32Array<ArrayBufferLike>[];
   /** The members of the last sources, ascending. */
   readonly inHeads: readonly Uint32Array[];
+  readonly partIds: readonly number[];
+  /** Infinite if it has no head. */
+  readonly oldestGeneration: number;
 }
 
 export interface CachedList extends FoundList {
@@ -58,6 +61,14 @@ export class SeriesListCache {
     const list: CachedList = { ...found, id: this.#nextId++, facts: new ListFacts(grow) };
     this.#lists.set(key, list, { size });
     return list;
+  }
+
+  /** Frees the lists of sources that a flush or a merge has replaced. */
+  forget(isGone: (list: CachedList) => boolean): void {
+    for (const [key, list] of [...this.#lists].filter(([, each]) => isGone(each))) {
+      this.#lists.delete(key);
+      this.#labels.delete(list.id);
+    }
   }
 
   labelsOf({ id }: CachedList): readonly Labels[] | undefined {

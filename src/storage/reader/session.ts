@@ -204,7 +204,7 @@ export class ReadSession {
     control.check();
     const { list, labelsOf } = cached
       ? { list: cached, labelsOf: labelsOfList(lists, cached, sources, (bytes) => control.addBytes(bytes)) }
-      : this.#listSeries(key, sources, { members, inHeads }, control);
+      : this.#listSeries(key, sources, { members, inHeads, ...sourceNumbersOf(overlap) }, control);
     const reader = new SelectionReader({
       sources,
       places: list.places,
@@ -236,7 +236,7 @@ export class ReadSession {
   #listSeries(
     key: string,
     sources: readonly Source[],
-    found: Pick<CachedList, 'members' | 'inHeads'>,
+    found: Omit<CachedList, 'id' | 'facts' | 'places'>,
     control: ReadControl,
   ): { list: CachedList; labelsOf: LabelsOfSeries } {
     let countedSeries = longest(found.members);
@@ -538,6 +538,11 @@ export class ReadSession {
     return found.sorted();
   }
 }
+
+const sourceNumbersOf = ({ parts, generations }: Overlap) => ({
+  partIds: parts.map(({ id }) => id),
+  oldestGeneration: Math.min(...generations.map(({ generation }) => generation)),
+});
 
 /**
  * Names the sources of a selection, and the range as far as it cuts parts. For a head, it has only the magnitude of the range's age. So a
