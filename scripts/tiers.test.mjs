@@ -15,7 +15,7 @@ const commands = [...quickStages, ...ciStages, ...nightlyStages(1)].flat().map((
 const trialCommands = commands.filter(([script]) => script === 'trial').map((words) => words.slice(1));
 
 test('every script of package.json is in a tier, or is no test', () => {
-  const noTests = ['prepare', 'start', 'release', 'format', 'schema', 'bench', 'demo', 'folders'];
+  const noTests = ['prepare', 'start', 'release', 'format', 'schema', 'bench', 'figures', 'demo', 'folders'];
   // `npm test` begins with the first, and the others run tiers.
   const around = ['check', 'test:ci', 'test:all'];
   assert.deepEqual(
