@@ -11,8 +11,8 @@ test('under faults, each slot has its results, and alerts are those of an ideal 
     assert.deepEqual((await runRuleScenario(seed)).violations, [], `seed ${seed}`);
 });
 
-test('seeds that have found false outages, hidden outages, and owners that disagreed about one slot', async () => {
-  for (const seed of [153, 182, 216, 243, 254, 308, 344])
+test('seeds that have found false outages, hidden outages, missing completions, and owners that disagreed', async () => {
+  for (const seed of [95, 153, 182, 216, 243, 254, 308, 344, 807])
     assert.deepEqual((await runRuleScenario(seed)).violations, [], `seed ${seed}`);
 });
 

@@ -321,6 +321,8 @@ export class GroupRunner {
       const terms = { slotMs, unhurried, isRecovering: this.#catchUp.isRecovering, notify: this.#notifierOf(group) };
       if (terms.isRecovering) this.#catchUp.noteEarly(slotMs);
       const isSent = await (isHeld ? this.evaluator.sendAgain(group, terms) : this.evaluator.evaluate(group, terms));
+      // In a cluster, a write that is cut off may leave any of its samples, and a slot that is done must have its completions.
+      if (areDead.length > 1 && unhurried.length > 0) await storage.append(unhurried.splice(0));
       const durationMs = clock.monotonicMs() - startedMs;
       // Before the slot is done, or the next owner would begin the next slot too.
       await this.#claim();
