@@ -312,9 +312,13 @@ export class RunningStore implements Destination {
     throw new TimbalaError('RESTORE_UNSETTLED', `a delete of ${this.place} would hide the samples. ${remedy}`);
   }
 
-  async #demandAllMembers(): Promise<void> {
+  /** A member that has just come back may miss a question or two. */
+  async #demandAllMembers([pauseMs, ...later] = pausesMs.slice(0, 4)): Promise<void> {
     const { away } = await this.#retrying(() => this.#cluster());
-    if (away.length > 0) throw this.#away('RESTORE_MEMBER_AWAY', away);
+    if (away.length === 0) return;
+    if (pauseMs === undefined) throw this.#away('RESTORE_MEMBER_AWAY', away);
+    await this.#pause(pauseMs);
+    await this.#demandAllMembers(later);
   }
 
   #away(code: ErrorCode, members: readonly string[]): TimbalaError {
