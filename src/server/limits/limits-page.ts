@@ -49,17 +49,19 @@ function seriesStatus(uses: readonly SeriesUse[]): SeriesStatus {
 
 function metricStatus(uses: readonly MetricUse[]): MetricStatus {
   const status = seriesStatus(uses);
-  const [cause] = uses
+  const causes = uses
     .toSorted(
       (a, b) => b.refusedCount - a.refusedCount || (b.cause?.examplesCount ?? 0) - (a.cause?.examplesCount ?? 0),
     )
     .flatMap((use) => use.cause ?? []);
+  const [cause] = causes;
   return {
     ...status,
     metric: uses[0]?.metric ?? '',
     isClosed: uses.some(({ isClosed }) => isClosed),
     isFlood: isFlood(status),
-    label: cause?.label,
+    // A member that has met the flood late may have too few examples to tell.
+    label: causes.find(({ label }) => label !== undefined)?.label,
     example: cause?.example,
     sender: cause?.sender,
   };
