@@ -169,7 +169,8 @@ test('other threads help with a range of many stretches, and with fewer series o
   };
   const [floats, histograms] = subjects.map(({ load }) => load()) as [MemoryQueryable, MemoryQueryable];
   assert.equal(await helps({ sharedFromMs: 0, stretchMs: 10 * minuteMs }, floats), true);
-  const sharedFromMs = 500 * (dataEndMs - dataStartMs);
+  // So short a range needs twenty times this work.
+  const sharedFromMs = 25 * (dataEndMs - dataStartMs);
   assert.equal(await helps({ sharedFromMs }, floats), false);
   assert.equal(await helps({ sharedFromMs }, histograms), true);
 });

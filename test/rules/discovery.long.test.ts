@@ -43,11 +43,12 @@ test(
     t.after(() => node.close());
     const textOf = async (path: string): Promise<string> => (await fetch(`${url}/api/v1/${path}`)).text();
     await until(async () => (await textOf('alerts')).includes('firing'), 'the alert fires');
-    assert.match(await textOf('status/node'), /leads to no Alertmanager yet, so its alerts wait/);
+    const problems = async (): Promise<string> => JSON.stringify(JSON.parse(await textOf('status/node')).data.problems);
+    assert.match(await problems(), /leads to no Alertmanager yet, so its alerts wait/);
 
     await addPod(api, 'alertmanager-a', 'alertmanager', first.address);
     await until(() => first.notified.length > 0, 'the first Alertmanager notifies');
-    assert.doesNotMatch(await textOf('status/node'), /Alertmanager/);
+    assert.doesNotMatch(await problems(), /Alertmanager/);
 
     await api.ask(`${pods}/alertmanager-a`, {}, 'DELETE');
     await addPod(api, 'alertmanager-b', 'alertmanager', second.address);
