@@ -304,7 +304,8 @@ export class RunningStore implements Destination {
   async settledFacts(): Promise<OriginFacts> {
     for (const pauseMs of [0, ...pausesMs]) {
       if (pauseMs > 0) await this.#pause(pauseMs);
-      await this.#demandAllMembers();
+      // A member that has just come back may miss a question or two.
+      await this.#demandAllMembers(pausesMs.slice(0, 4));
       const facts = await this.facts();
       if (facts.areDeletesSettled) return facts;
     }
@@ -312,8 +313,8 @@ export class RunningStore implements Destination {
     throw new TimbalaError('RESTORE_UNSETTLED', `a delete of ${this.place} would hide the samples. ${remedy}`);
   }
 
-  /** A member that has just come back may miss a question or two. */
-  async #demandAllMembers([pauseMs, ...later] = pausesMs.slice(0, 4)): Promise<void> {
+  /** Asks again after each of these pauses. */
+  async #demandAllMembers([pauseMs, ...later]: readonly number[] = []): Promise<void> {
     const { away } = await this.#retrying(() => this.#cluster());
     if (away.length === 0) return;
     if (pauseMs === undefined) throw this.#away('RESTORE_MEMBER_AWAY', away);
