@@ -2,7 +2,7 @@
 
 /**
  * `written`: samples from a client. Their cells get dirty marks, also when the WAL is replayed. `scraped`: the same, from
- * the scraping of a member. `copied`: samples that nodes copy among each other.
+ * the scraping or the rules of a member. `copied`: samples that nodes copy among each other.
  */
 export type SampleOrigin = 'written' | 'scraped' | 'copied';
 

@@ -93,6 +93,18 @@ test('a target that goes between a restart and its first scrape is marked', asyn
   assert.ok(after.marked.includes('m') && after.up().at(-1)?.value === 'stale');
 });
 
+test('the markers of a target that has gone do not wait for the questions of all others after a restart', async () => {
+  const others = Array.from({ length: 100 }, (_, index) => `other-${index}`);
+  const before = new ScrapeBench();
+  await before.run(minuteMs, fixed('a'));
+  const bench = Object.assign(new ScrapeBench(), { aheadMs: minuteMs, readMs: 2000 });
+  bench.stored.push(...before.stored);
+  await bench.run(20_000, fixed(...others));
+  await bench.run(10, fixed('a', ...others));
+  await bench.run(40_000, fixed(...others));
+  assert.equal(bench.up().at(-1)?.value, 'stale');
+});
+
 test('two targets with the same labels do not mark each other, until one is gone', async () => {
   const bench = new ScrapeBench();
   bench.answerOf = byPlace;

@@ -24,6 +24,9 @@ interface ScrapedSeries {
   readonly timesMs?: readonly number[];
 }
 
+/** What a question is about. Until a target that has ended is marked, sums count it beside its successor, so that is urgent. */
+type Queue = 'living' | 'ended';
+
 type Ports = Pick<ScrapePorts, 'clock' | 'log' | 'storage'>;
 
 export class StoredScrapes {
@@ -31,8 +34,8 @@ export class StoredScrapes {
   lastFailure: { readonly atMs: number; readonly reason: string } | undefined;
   readonly #ports: Ports;
   readonly #pacer: WorkPacer;
-  /** After a start, every target has a question. One at a time leaves the query workers to clients and rules. */
-  #lastTurn: Promise<unknown> = Promise.resolve();
+  /** After a start, every target has a question. One at a time in each queue leaves the query workers to clients and rules. */
+  readonly #lastTurns: Record<Queue, Promise<unknown>> = { living: Promise.resolve(), ended: Promise.resolve() };
 
   constructor(ports: Ports, pacer: WorkPacer) {
     this.#ports = ports;
@@ -47,14 +50,14 @@ export class StoredScrapes {
   }
 
   /** Repeats the question while its answer can matter. Resolves to undefined after that. */
-  async #ask<Result>(question: () => Promise<Result>): Promise<Result | undefined> {
+  async #ask<Result>(queue: Queue, question: () => Promise<Result>): Promise<Result | undefined> {
     const { clock, log } = this.#ports;
     const startMs = clock.monotonicMs();
     const isLate = (): boolean => clock.monotonicMs() > startMs + lookBackMs;
     let reason = 'storage is too slow';
     while (!isLate()) {
-      const turn = this.#lastTurn.then(() => (isLate() ? undefined : question()));
-      this.#lastTurn = turn.catch(reportIfBug);
+      const turn = this.#lastTurns[queue].then(() => (isLate() ? undefined : question()));
+      this.#lastTurns[queue] = turn.catch(reportIfBug);
       try {
         const result = await turn;
         if (result !== undefined) return result;
@@ -88,13 +91,15 @@ export class StoredScrapes {
     return samples.flatMap(({ labels, timeMs }) => (labels.equals(up) ? timeMs : []));
   }
 
-  async #recentTimesOfUp(target: ScrapeTarget, toMs: number): Promise<number[]> {
-    return (await this.#ask(() => this.#timesOfUp(target, toMs - lookBackMs - 4 * target.intervalMs, toMs))) ?? [];
+  async #recentTimesOfUp(target: ScrapeTarget, toMs: number, queue: Queue): Promise<number[]> {
+    return (
+      (await this.#ask(queue, () => this.#timesOfUp(target, toMs - lookBackMs - 4 * target.intervalMs, toMs))) ?? []
+    );
   }
 
   /** The time of the latest scrape that any member has stored. −∞ if there is none lately. */
-  async lastTime(target: ScrapeTarget, toMs: number): Promise<number> {
-    return Math.max(...(await this.#recentTimesOfUp(target, toMs)).filter(isTimeOf(target)));
+  async lastTime(target: ScrapeTarget, toMs: number, queue: Queue = 'ended'): Promise<number> {
+    return Math.max(...(await this.#recentTimesOfUp(target, toMs, queue)).filter(isTimeOf(target)));
   }
 
   /** Whether something else writes the series of this target too. */
@@ -118,20 +123,20 @@ export class StoredScrapes {
     twins: readonly ScrapeTarget[],
   ): Promise<ScrapeBatch | undefined> {
     const timeMs = new TargetSlots(target).timeOf(slotMs);
-    const timesMs = await this.#recentTimesOfUp(target, timeMs - 1);
+    const timesMs = await this.#recentTimesOfUp(target, timeMs - 1, 'living');
     const ownMs = Math.max(...timesMs.filter(isTimeOf(target)));
     const ofOthers = timesMs.filter((each) => each > ownMs && !twins.some((twin) => isTimeOf(twin)(each)));
     const predecessorMs = ownMs < timeMs - target.intervalMs ? Math.max(...ofOthers) : -Infinity;
     if (Math.max(ownMs, predecessorMs) === -Infinity) return undefined;
-    return this.markers(target, { timesMs: [ownMs, predecessorMs] }, { layout }, timeMs);
+    return this.markers(target, { timesMs: [ownMs, predecessorMs] }, { layout }, timeMs, 'living');
   }
 
   /** The same for the series of this slot that the next one lacks, if that is stored. */
   async markersAfter(target: ScrapeTarget, slotMs: number): Promise<ScrapeBatch | undefined> {
     const timeMs = new TargetSlots(target).timeOf(slotMs);
     const nextMs = timeMs + target.intervalMs;
-    if ((await this.lastTime(target, nextMs)) < nextMs) return undefined;
-    return this.markers(target, { timesMs: [timeMs] }, { timesMs: [nextMs] }, nextMs);
+    if ((await this.lastTime(target, nextMs, 'living')) < nextMs) return undefined;
+    return this.markers(target, { timesMs: [timeMs] }, { timesMs: [nextMs] }, nextMs, 'living');
   }
 
   /** A stale marker at this time for each series of `ended` that is not `living`. Undefined if storage has not answered in time. */
@@ -140,6 +145,7 @@ export class StoredScrapes {
     ended: ScrapedSeries,
     living: ScrapedSeries,
     timeMs: number,
+    queue: Queue = 'ended',
   ): Promise<ScrapeBatch | undefined> {
     const make = async (): Promise<ScrapeBatch> => {
       const markers = new StaleMarkers(target.storedLabels, timeMs);
@@ -148,7 +154,7 @@ export class StoredScrapes {
       return markers.finish();
     };
     const needsStorage = [ended, living].some(({ timesMs }) => timesMs?.some(Number.isFinite));
-    return needsStorage ? this.#ask(make) : make();
+    return needsStorage ? this.#ask(queue, make) : make();
   }
 
   async *#entriesOf(

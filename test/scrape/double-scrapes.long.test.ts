@@ -17,7 +17,7 @@ const conflictsOf = (node: LocalNode): string[] =>
     .filter((line) => line.includes('"samples-conflict"'))
     .flatMap((line) => /(?<="series":")\w+/.exec(line) ?? []);
 
-test('two members that scrape one slot report no conflict, but two senders still do', async (t) => {
+test('two members that scrape or record one slot report no conflict, but two senders still do', async (t) => {
   let requestsCount = 0;
   /** Is paused at each scrape, until a slot has been scraped twice. */
   let pausePid: number | undefined;
@@ -39,7 +39,10 @@ test('two members that scrape one slot report no conflict, but two senders still
   const directory = scratchFolder();
   const file = join(directory, 'prometheus.yml');
   const job = { job_name: 'a', scrape_interval: `${intervalMs}ms`, static_configs: [{ targets: [address] }] };
-  writeFileSync(file, JSON.stringify({ scrape_configs: [job] }));
+  // Stands for two members that evaluate one slot with different results.
+  const rules = [1, 2].map((value) => ({ record: 'recorded_twice', expr: `vector(${value})` }));
+  writeFileSync(join(directory, 'rules.yml'), JSON.stringify({ groups: [{ name: 'g', interval: '2s', rules }] }));
+  writeFileSync(file, JSON.stringify({ scrape_configs: [job], rule_files: ['rules.yml'] }));
   const cluster = await LocalCluster.start({
     directory,
     nodesCount: 3,
@@ -58,6 +61,7 @@ test('two members that scrape one slot report no conflict, but two senders still
   const afterDoubleCount = requestsCount;
   await eventually(() => assert.ok(requestsCount > afterDoubleCount));
 
+  await eventually(async () => assert.equal((await dataAt<unknown[]>(url, 'series?match[]=recorded_twice')).length, 1));
   const timeMs = Date.now();
   await eventually(async () => {
     for (const value of [1, 2]) await postWrite(url, writeBody([oneSample({ __name__: 'sent_twice' }, timeMs, value)]));

@@ -350,7 +350,8 @@ export class ClusterMember {
         'the samples are in the future, or the clock of this node is slow, which it has not checked yet; send them again',
       );
     }
-    await node.write(decoded, span, sender?.address === scrapeSender.address ? 'scraped' : 'written');
+    // Results of rules have no sender. Two members may make them for one slot, as they may scrape one.
+    await node.write(decoded, span, !sender || sender.address === scrapeSender.address ? 'scraped' : 'written');
     return decoded;
   }
 
