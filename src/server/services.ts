@@ -193,40 +193,25 @@ export class NodeServices {
       checkRules: (all) => this.rules.check(all),
       reviewLimits: (text) => this.limits.retention.review(text),
     });
+    const ofWriters = { ...ports, tenantSwitch, documents, members, queries: this.queries, queue: this.queue };
+    const ofWorkers = { logLevel, replicaLabels, userAgent: `Timbala/${facts.version}` };
     this.rules = new RuleService({
-      ...ports,
+      ...ofWriters,
       control: this.documents,
       storesExternalLabels: () => this.scraping.labelsSeries,
-      tenantSwitch,
-      documents,
-      start: {
-        logLevel,
-        replicaLabels,
-        rulesBytesMax: start.memory.rulesBytesMax,
-        userAgent: `Timbala/${facts.version}`,
-      },
-      queries: this.queries,
-      queue: this.queue,
-      members,
+      start: { ...ofWorkers, rulesBytesMax: memory.rulesBytesMax },
       keptOf: (tenant) => this.limits.retention.keptOf(tenant),
       member: config.cluster && (() => this.joinedMember()),
     });
     this.scraping = new ScrapeService({
-      ...ports,
+      ...ofWriters,
       isOn: config.isScraping,
-      tenantSwitch,
-      documents,
       start: {
-        logLevel,
-        replicaLabels,
+        ...ofWorkers,
         kernel: modules.scrape,
         memoryBytes: memory.scrapeBytesMax,
         discoveryBytes: memory.discoveryBytesMax,
-        userAgent: `Timbala/${facts.version}`,
       },
-      queries: this.queries,
-      queue: this.queue,
-      members,
       shares: () => this.#member?.shares,
       onSkipped: (rejections) =>
         this.writeReport.skipped({ clientAddress: scrapeSender.address, header: () => undefined }, rejections),

@@ -1,6 +1,6 @@
 // The metrics of a node that has a bucket, or parts in one.
 import type { ShownBucket } from '../../api/index.ts';
-import { type MetricFamily, single } from '../metrics/registry.ts';
+import { family, type MetricFamily, single } from '../metrics/registry.ts';
 
 export function bucketFamilies(bucket: ShownBucket): MetricFamily[] {
   const { requests } = bucket;
@@ -25,16 +25,11 @@ export function bucketFamilies(bucket: ShownBucket): MetricFamily[] {
       'Failed attempts to move a data file or to remove objects.',
       bucket.failuresTotal,
     ),
-    {
-      name: 'timbala_bucket_requests_total',
-      type: 'counter',
-      help: 'Requests to the bucket. Repeated attempts and further pages of a list are not counted.',
-      samples: (['get', 'put', 'list', 'remove'] as const).map((kind) => ({
-        suffix: '',
-        labels: ['kind', kind],
-        value: requests[kind],
-      })),
-    },
+    family(
+      'timbala_bucket_requests_total',
+      'Requests to the bucket. Repeated attempts and further pages of a list are not counted.',
+      (['get', 'put', 'list', 'remove'] as const).map((kind) => [requests[kind], 'kind', kind]),
+    ),
     single('timbala_bucket_requests_failed_total', 'Requests whose attempts have all failed.', requests.failed),
     single('timbala_bucket_read_bytes_total', 'Bytes that were read from the bucket.', requests.readBytes),
     single('timbala_bucket_written_bytes_total', 'Bytes that were written to the bucket.', requests.writtenBytes),

@@ -10,7 +10,7 @@ import type {
   PeerCountersByClass,
   Tolerance,
 } from '../../cluster/index.ts';
-import type { MetricFamily, MetricSample, MetricType } from './registry.ts';
+import { byLabel, familiesOf, family, type MetricFamily, type MetricRow, single } from './registry.ts';
 
 /** The cluster as one node sees it at one moment. */
 export interface ClusterCollected {
@@ -137,54 +137,27 @@ const gossipHelps: Helps<GossipStatus['counters']> = {
 
 const toleranceValues: Readonly<Record<Tolerance['level'], number>> = { none: 0, limited: 1, full: 2 };
 
-type Counters = Readonly<Record<string, number>>;
+const snakeCase = (key: string): string => key.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 
-/** One family for each counter with a help text, and one sample for each of the sets. */
-function counterFamilies(
-  prefix: string,
-  helps: Readonly<Record<string, string>>,
-  sets: readonly { readonly labels: readonly string[]; readonly counters: Counters }[],
-): MetricFamily[] {
-  return Object.entries(helps).map(([key, help]) => {
-    const isTime = key.endsWith('Ms');
-    const words = (isTime ? `${key.slice(0, -2)}Seconds` : key).replace(
-      /[A-Z]/g,
-      (letter) => `_${letter.toLowerCase()}`,
-    );
-    const samples = sets.map(({ labels, counters }) => {
-      const value = counters[key] ?? 0;
-      return { suffix: '', labels, value: isTime ? value / secondMs : value };
-    });
-    return { name: `${prefix}_${words}_total`, type: 'counter', help, samples };
+const counterRows = <Key extends string>(prefix: string, helps: Readonly<Record<Key, string>>) =>
+  (Object.keys(helps) as Key[]).map((key): MetricRow<Readonly<Record<Key, number>>> => {
+    const name = `${prefix}_${snakeCase(key.replace(/Ms$/, 'Seconds'))}_total`;
+    return [name, helps[key], (counters) => counters[key] / (key.endsWith('Ms') ? secondMs : 1)];
   });
-}
-
-const single = (labels: readonly string[], value: number): MetricSample => ({ suffix: '', labels, value });
-
-function family(
-  name: string,
-  help: string,
-  samples: readonly MetricSample[],
-  type: MetricType = 'gauge',
-): MetricFamily {
-  return { name, type, help, samples };
-}
 
 export function clusterFamilies(collected: ClusterCollected): MetricFamily[] {
   const { status, tolerance, counters, gossip, peers } = collected;
-  const classes = Object.entries(peers).map(([name, each]) => ({ labels: ['class', name], counters: { ...each } }));
+  const classes = Object.entries(peers).map(([name, each]) => ({ name, ...each }));
   return [
-    family('timbala_cluster_joined', '1 when the node has found its cluster.', [
-      single([], Number(status !== undefined)),
-    ]),
-    family(
+    single('timbala_cluster_joined', '1 when the node has found its cluster.', Number(status !== undefined)),
+    single(
       'timbala_cluster_tolerance',
       'As far as this node knows, 2: any one node may fail. 1: not all, writes would wait, or copies are missing. 0: none may.',
-      tolerance ? [single([], toleranceValues[tolerance.level])] : [],
+      tolerance && toleranceValues[tolerance.level],
     ),
     ...(status ? statusFamilies(status) : []),
     ...(counters ? protocolFamilies(counters) : []),
-    ...counterFamilies('timbala_peer', peerHelps, classes),
+    ...familiesOf(counterRows('timbala_peer', peerHelps), classes, ({ name }) => ['class', name]),
     ...linkFamilies(collected),
     ...(gossip ? gossipFamilies(gossip) : []),
   ];
@@ -192,19 +165,19 @@ export function clusterFamilies(collected: ClusterCollected): MetricFamily[] {
 
 function protocolFamilies({ write, read, repair, fill, drop }: ClusterCounters): MetricFamily[] {
   return [
-    ...counterFamilies('timbala_cluster_writes', writeHelps, [{ labels: [], counters: { ...write } }]),
-    ...counterFamilies('timbala_cluster_read', readHelps, [{ labels: [], counters: { ...read } }]),
-    ...counterFamilies('timbala_cluster_repair', repairHelps, [{ labels: [], counters: { ...repair } }]),
-    ...counterFamilies('timbala_cluster', fillHelps, [{ labels: [], counters: { ...fill } }]),
-    ...counterFamilies('timbala_cluster', dropHelps, [{ labels: [], counters: { ...drop } }]),
+    ...familiesOf(counterRows('timbala_cluster_writes', writeHelps), [write]),
+    ...familiesOf(counterRows('timbala_cluster_read', readHelps), [read]),
+    ...familiesOf(counterRows('timbala_cluster_repair', repairHelps), [repair]),
+    ...familiesOf(counterRows('timbala_cluster', fillHelps), [fill]),
+    ...familiesOf(counterRows('timbala_cluster', dropHelps), [drop]),
   ];
 }
 
 function statusFamilies(status: ClusterStatus): MetricFamily[] {
   const { members, losses, marks, partitions, waitingFor, fill } = status;
   const states = ['joining', 'active', 'leaving', 'left', 'removed'] as const;
-  const inState = states.map((state) =>
-    single(['state', state], members.filter((each) => each.state === state).length),
+  const inState = states.map(
+    (state) => [members.filter((each) => each.state === state).length, 'state', state] as const,
   );
   const isPresent = ({ state }: { state: string }): boolean => state !== 'left' && state !== 'removed';
   // An owner for which nothing waits has 0, so that the metric does not vanish when repair is done.
@@ -217,101 +190,85 @@ function statusFamilies(status: ClusterStatus): MetricFamily[] {
     family(
       'timbala_cluster_info',
       'Always 1. The labels have the ids of the cluster and the data directory, and the name of the node.',
-      [single(['cluster_id', status.clusterId, 'node', status.name, 'store', status.store], 1)],
+      [[1, 'cluster_id', status.clusterId, 'node', status.name, 'store', status.store]],
     ),
-    family('timbala_cluster_active', '1 when this node is an active member.', [
-      single([], Number(status.state === 'active')),
-    ]),
+    single('timbala_cluster_active', '1 when this node is an active member.', Number(status.state === 'active')),
     family('timbala_cluster_members', 'Members of the cluster, by state.', inState),
-    family('timbala_cluster_members_dead', 'Members that do not respond, according to gossip.', [
-      single([], deadCount),
-    ]),
+    single('timbala_cluster_members_dead', 'Members that do not respond, according to gossip.', deadCount),
     family(
       'timbala_cluster_clock_offset_seconds',
       'Difference between the clock of a member and those of most members. Negative: its clock is slow.',
-      members.flatMap(({ name, clockOffsetMs }) =>
-        clockOffsetMs === undefined ? [] : single(['node', name], clockOffsetMs / secondMs),
-      ),
+      members.map(({ name, clockOffsetMs }) => [clockOffsetMs && clockOffsetMs / secondMs, 'node', name]),
     ),
-    family('timbala_cluster_losses', 'Lost data directories whose new copies are not complete.', [
-      single([], losses.filter(({ isHealed }) => !isHealed).length),
-    ]),
-    family('timbala_cluster_fill_windows_left', 'Time windows whose copies this node has yet to get.', [
-      single([], fill ? fill.windowsCount - fill.windowsDoneCount : 0),
-    ]),
-    family('timbala_cluster_deletes', 'Deletes that all nodes apply.', [single([], status.deletesCount)]),
-    family('timbala_cluster_retention_seconds', 'Retention of the cluster; 0: no limit.', [
-      single([], status.retentionMs / secondMs),
-    ]),
+    single(
+      'timbala_cluster_losses',
+      'Lost data directories whose new copies are not complete.',
+      losses.filter(({ isHealed }) => !isHealed).length,
+    ),
+    single(
+      'timbala_cluster_fill_windows_left',
+      'Time windows whose copies this node has yet to get.',
+      fill ? fill.windowsCount - fill.windowsDoneCount : 0,
+    ),
+    single('timbala_cluster_deletes', 'Deletes that all nodes apply.', status.deletesCount),
+    single(
+      'timbala_cluster_retention_seconds',
+      'Retention of the cluster; 0: no limit.',
+      status.retentionMs / secondMs,
+    ),
     family(
       'timbala_cluster_marks',
       'Entries of the repair backlog, with those for recent writes. Each is two hours of a partition that another owner may lack.',
-      [single(['kind', 'pair'], marks.pairsCount), single(['kind', 'partition'], marks.partitionsCount)],
+      byLabel('kind', { pair: marks.pairsCount, partition: marks.partitionsCount }),
     ),
-    family('timbala_cluster_marks_due', 'Entries of the repair backlog that can be repaired now.', [
-      single([], marks.dueCount),
-    ]),
+    single('timbala_cluster_marks_due', 'Entries of the repair backlog that can be repaired now.', marks.dueCount),
     family(
       'timbala_cluster_marks_waiting',
       'Entries of the repair backlog that wait for a confirmation by this owner.',
-      [...waitingCounts].map(([name, marksCount]) => single(['owner', name], marksCount)),
+      [...waitingCounts].map(([name, marksCount]) => [marksCount, 'owner', name]),
     ),
     family(
       'timbala_cluster_partitions',
       'Partitions that this node owns, has samples of, and has samples of without owning them.',
-      [
-        single(['kind', 'owned'], partitions.owned),
-        single(['kind', 'held'], partitions.held),
-        single(['kind', 'foreign'], partitions.foreign),
-      ],
+      byLabel('kind', { owned: partitions.owned, held: partitions.held, foreign: partitions.foreign }),
     ),
   ];
 }
 
 function linkFamilies({ links, appendWaitingBytes, appendsRefusedCount }: ClusterCollected): MetricFamily[] {
-  const perLink = (value: (link: LinkState) => number): MetricSample[] =>
-    links.map((link) => single(['peer', link.node, 'class', link.connectionClass], value(link)));
+  const rows: MetricRow<LinkState>[] = [
+    ['timbala_peer_connected', '1 while a connection to the peer is open.', ({ isOpen }) => Number(isOpen)],
+    ['timbala_peer_queued_bytes', 'Bytes that wait to be sent to the peer.', ({ queuedBytes }) => queuedBytes],
+    ['timbala_peer_requests_waiting', 'Requests that the peer has not answered.', (link) => link.requestsWaiting],
+  ];
   return [
-    family(
-      'timbala_peer_connected',
-      '1 while a connection to the peer is open.',
-      perLink(({ isOpen }) => Number(isOpen)),
+    ...familiesOf(rows, links, (link) => ['peer', link.node, 'class', link.connectionClass]),
+    single(
+      'timbala_peer_append_waiting_bytes',
+      'Bytes of samples from other nodes that wait for the disk.',
+      appendWaitingBytes,
     ),
-    family(
-      'timbala_peer_queued_bytes',
-      'Bytes that wait to be sent to the peer.',
-      perLink(({ queuedBytes }) => queuedBytes),
-    ),
-    family(
-      'timbala_peer_requests_waiting',
-      'Requests that the peer has not answered.',
-      perLink((link) => link.requestsWaiting),
-    ),
-    family('timbala_peer_append_waiting_bytes', 'Bytes of samples from other nodes that wait for the disk.', [
-      single([], appendWaitingBytes),
-    ]),
-    family(
+    single(
       'timbala_peer_appends_refused_total',
       'Requests with samples from other nodes that were refused because too many waited for the disk.',
-      [single([], appendsRefusedCount)],
-      'counter',
+      appendsRefusedCount,
     ),
   ];
 }
 
 function gossipFamilies({ counters, members, awareness, newsWaitingCount }: GossipStatus): MetricFamily[] {
   return [
-    ...counterFamilies('timbala_gossip', gossipHelps, [{ labels: [], counters: { ...counters } }]),
+    ...familiesOf(counterRows('timbala_gossip', gossipHelps), [counters]),
     family(
       'timbala_gossip_members',
       'Nodes that gossip knows, by state, this one included.',
-      Object.entries(members).map(([state, count]) => single(['state', state], count)),
+      byLabel('state', members),
     ),
-    family('timbala_gossip_awareness', '0: messages from and to this node are in time. Higher: they are late.', [
-      single([], awareness),
-    ]),
-    family('timbala_gossip_news_waiting', 'Members whose changes this node still has to spread.', [
-      single([], newsWaitingCount),
-    ]),
+    single(
+      'timbala_gossip_awareness',
+      '0: messages from and to this node are in time. Higher: they are late.',
+      awareness,
+    ),
+    single('timbala_gossip_news_waiting', 'Members whose changes this node still has to spread.', newsWaitingCount),
   ];
 }

@@ -10,7 +10,7 @@ import {
 } from '../../storage/index.ts';
 import { otlpRefusalReasons } from '../../wire/index.ts';
 import { type ClusterCollected, clusterFamilies } from './cluster-metrics.ts';
-import { type Histogram, type Metric, type MetricFamily, Registry, single } from './registry.ts';
+import { type MetricFamily, Registry, single } from './registry.ts';
 
 // Cover everything from a cached status page to a query at its time limit.
 const requestSecondsBounds = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30, 60, 120];
@@ -38,34 +38,30 @@ export class NodeMetrics {
   readonly #registry = new Registry();
   readonly #clock: Clock;
   readonly #startSeconds: number;
-  readonly #requests: Metric;
-  readonly #requestSeconds: Histogram;
-  readonly #writeRefusals: Metric;
-  readonly #rejectedSamples: Metric;
+  readonly #requests = this.#registry.counter('timbala_http_requests_total', 'HTTP requests answered.', [
+    'handler',
+    'code',
+  ]);
+  readonly #requestSeconds = this.#registry.histogram(
+    'timbala_http_request_duration_seconds',
+    'Time from the header of an HTTP request to the header of its answer.',
+    requestSecondsBounds,
+    ['handler'],
+  );
+  readonly #writeRefusals = this.#registry.counter(
+    'timbala_write_refusals_total',
+    'Write requests refused as a whole, by error code.',
+    ['code'],
+  );
+  readonly #rejectedSamples = this.#registry.counter(
+    'timbala_rejected_samples_total',
+    'Samples of acknowledged write requests that were skipped, by reason.',
+    ['reason'],
+  );
 
   constructor(clock: Clock, version: string) {
     this.#clock = clock;
     this.#startSeconds = clock.nowMs() / secondMs;
-    this.#requests = this.#registry.counter('timbala_http_requests_total', 'HTTP requests answered.', [
-      'handler',
-      'code',
-    ]);
-    this.#requestSeconds = this.#registry.histogram(
-      'timbala_http_request_duration_seconds',
-      'Time from the header of an HTTP request to the header of its answer.',
-      requestSecondsBounds,
-      ['handler'],
-    );
-    this.#writeRefusals = this.#registry.counter(
-      'timbala_write_refusals_total',
-      'Write requests refused as a whole, by error code.',
-      ['code'],
-    );
-    this.#rejectedSamples = this.#registry.counter(
-      'timbala_rejected_samples_total',
-      'Samples of acknowledged write requests that were skipped, by reason.',
-      ['reason'],
-    );
     // Starts every counter at 0, so that `rate` includes the first rejected samples.
     for (const reason of [...writeRejectionReasons, ...otlpRefusalReasons]) this.#rejectedSamples.add(0, reason);
     const build = this.#registry.gauge('timbala_build_info', 'Always 1; the version is a label.', ['version']);

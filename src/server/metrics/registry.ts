@@ -136,12 +136,36 @@ export class Registry {
   }
 }
 
-/** A family with one sample, which has no labels. It is a counter if its name ends with _total, and otherwise a gauge. */
-export function single(name: string, help: string, value: number): MetricFamily {
-  return {
-    name,
-    type: name.endsWith('_total') ? 'counter' : 'gauge',
-    help,
-    samples: [{ suffix: '', labels: [], value }],
-  };
+/** An undefined value makes no sample. */
+type Figure = readonly [value: number | undefined, ...labels: string[]];
+
+/** For figures that are counted elsewhere. It is a counter if its name ends with _total, and otherwise a gauge. */
+export const family = (name: string, help: string, figures: readonly Figure[]): MetricFamily => ({
+  name,
+  type: name.endsWith('_total') ? 'counter' : 'gauge',
+  help,
+  samples: figures.flatMap(([value, ...labels]) => (value === undefined ? [] : { suffix: '', labels, value })),
+});
+
+export const single = (name: string, help: string, value: number | undefined) => family(name, help, [[value]]);
+
+/** The keys are the values of the label. */
+export const byLabel = (label: string, values: Readonly<Record<string, number>>, ...more: string[]): Figure[] =>
+  Object.entries(values).map(([key, value]) => [value, ...more, label, key]);
+
+export type MetricRow<Subject> = readonly [
+  name: string,
+  help: string,
+  valueOf: (subject: Subject) => number | undefined,
+];
+
+/** A family for each row, with a sample for each subject. */
+export function familiesOf<Subject>(
+  rows: readonly MetricRow<Subject>[],
+  subjects: readonly Subject[],
+  labelsOf: (subject: Subject) => string[] = () => [],
+): MetricFamily[] {
+  const figuresOf = ([, , valueOf]: MetricRow<Subject>) =>
+    subjects.map((each): Figure => [valueOf(each), ...labelsOf(each)]);
+  return rows.map((row) => family(row[0], row[1], figuresOf(row)));
 }

@@ -1,10 +1,8 @@
 // The metrics of each thread of a node.
 import type { ThreadUsage } from '../../ports/index.ts';
-import type { MetricFamily } from './registry.ts';
+import { familiesOf, type MetricFamily, type MetricRow } from './registry.ts';
 
-type Row = readonly [name: string, help: string, valueOf: (thread: ThreadUsage) => number | undefined];
-
-const rows: readonly Row[] = [
+const rows: readonly MetricRow<ThreadUsage>[] = [
   ['timbala_thread_cpu_seconds_total', 'CPU time of a thread.', ({ cpuSeconds }) => cpuSeconds],
   ['timbala_thread_heap_bytes', 'JavaScript heap that a thread uses.', ({ running }) => running?.heapBytes],
   [
@@ -19,15 +17,5 @@ const rows: readonly Row[] = [
   ],
 ];
 
-export function threadFamilies(threads: readonly ThreadUsage[]): MetricFamily[] {
-  return rows.map(([name, help, valueOf]) => ({
-    name,
-    help,
-    type: name.endsWith('_total') ? 'counter' : 'gauge',
-    samples: threads.flatMap((thread) => {
-      const value = valueOf(thread);
-      const labels = ['thread', thread.role, 'number', String(thread.number)];
-      return value === undefined ? [] : { suffix: '', labels, value };
-    }),
-  }));
-}
+export const threadFamilies = (threads: readonly ThreadUsage[]): MetricFamily[] =>
+  familiesOf(rows, threads, ({ role, number }) => ['thread', role, 'number', String(number)]);

@@ -3,11 +3,9 @@ import { hashText, secondMs } from '../../base/index.ts';
 import { groupDocumentName } from '../../documents/index.ts';
 import { defaultTenant } from '../../model/index.ts';
 import type { AlertQueue, GroupRunner } from '../../rules/index.ts';
-import type { MetricFamily } from '../metrics/registry.ts';
+import { familiesOf, type MetricFamily, type MetricRow } from '../metrics/registry.ts';
 
-type Row<Subject> = readonly [name: string, help: string, valueOf: (subject: Subject) => number | undefined];
-
-const ofGroups: readonly Row<GroupRunner>[] = [
+const ofGroups: readonly MetricRow<GroupRunner>[] = [
   ['timbala_rule_evaluations_total', 'Evaluations of rules.', ({ evaluator }) => evaluator.counts.evaluations],
   [
     'timbala_rule_evaluation_failures_total',
@@ -52,7 +50,7 @@ const ofGroups: readonly Row<GroupRunner>[] = [
   ],
 ];
 
-const ofAlertmanagers: readonly Row<AlertQueue>[] = [
+const ofAlertmanagers: readonly MetricRow<AlertQueue>[] = [
   ['timbala_notifications_sent_total', 'Alerts that an Alertmanager has accepted.', ({ counts }) => counts.sent],
   ['timbala_notifications_errors_total', 'Alerts in requests that have failed.', ({ counts }) => counts.failed],
   [
@@ -62,22 +60,6 @@ const ofAlertmanagers: readonly Row<AlertQueue>[] = [
   ],
   ['timbala_notifications_queue_length', 'Alerts that wait for an Alertmanager.', ({ length }) => length],
 ];
-
-function familiesOf<Subject>(
-  rows: readonly Row<Subject>[],
-  subjects: readonly Subject[],
-  labelsOf: (subject: Subject) => string[],
-): MetricFamily[] {
-  return rows.map(([name, help, valueOf]) => ({
-    name,
-    help,
-    type: name.endsWith('_total') ? 'counter' : 'gauge',
-    samples: subjects.flatMap((subject) => {
-      const value = valueOf(subject);
-      return value === undefined ? [] : { suffix: '', labels: labelsOf(subject), value };
-    }),
-  }));
-}
 
 /** These metrics belong to `default`, so they must not have the names that other tenants have chosen. */
 const groupLabels = ({ group }: GroupRunner): string[] =>
