@@ -50,8 +50,6 @@ export interface NodeAnswer extends Pick<Response, 'ok' | 'status' | 'headers'> 
 export interface NodeRequest extends OutgoingRequest {
   /** For the whole answer. Default: no limit. */
   readonly patienceMs?: number;
-  /** The error for a request without an answer. Default: CLUSTER_NOT_REACHED. */
-  readonly failed?: (failure: RequestFailure) => Error;
 }
 
 export const notReached = (node: AskedNode, failure: RequestFailure, path = ''): TimbalaError =>
@@ -59,22 +57,26 @@ export const notReached = (node: AskedNode, failure: RequestFailure, path = ''):
 
 export const tooOld: RequestFailure = { reason: '404', remedy: 'name a node of release 0.3.0 or later' };
 
-/** Resolves with the whole answer, whatever its status. */
-export async function askNode(
+/** Resolves with the whole answer, whatever its status, or with why there is none. */
+export async function tryNode(
   node: AskedNode,
   path: string,
-  { patienceMs, failed, ...request }: NodeRequest = {},
-): Promise<NodeAnswer> {
+  request: NodeRequest,
+): Promise<NodeAnswer | RequestFailure> {
   try {
-    const response = await requestNode(node, path, {
-      ...request,
-      ...(patienceMs && { signal: AbortSignal.timeout(patienceMs) }),
-    });
+    const patience = request.patienceMs && { signal: AbortSignal.timeout(request.patienceMs) };
+    const response = await requestNode(node, path, { ...request, ...patience });
     const { ok, status, headers } = response;
     return { ok, status, headers, body: Buffer.from(await response.arrayBuffer()) };
   } catch (error) {
-    throw failed?.(connectionFailure(error)) ?? notReached(node, connectionFailure(error));
+    return connectionFailure(error);
   }
+}
+
+export async function askNode(node: AskedNode, path: string, request: NodeRequest = {}): Promise<NodeAnswer> {
+  const answer = await tryNode(node, path, request);
+  if ('reason' in answer) throw notReached(node, answer);
+  return answer;
 }
 
 /** Why a request has failed. */
@@ -145,14 +147,15 @@ export function failureText(node: AskedNode, { reason, remedy }: RequestFailure)
 const errorLengthMax = 1000;
 
 /** The error in the body of an answer, which is JSON or text. */
-export function errorIn(body: string): string {
+export const errorIn = (body: string): string => jsonErrorIn(body) ?? body.trim().slice(0, errorLengthMax);
+
+export function jsonErrorIn(body: string): string | undefined {
   try {
     const { error } = JSON.parse(body) as { readonly error?: unknown };
-    if (typeof error === 'string') return error;
+    return typeof error === 'string' ? error : undefined;
   } catch {
-    // Not JSON.
+    return undefined;
   }
-  return body.trim().slice(0, errorLengthMax);
 }
 
 /** The node's own error, with `prefix` after its code. Undefined if it has no code, or is about the log-in: see `answerFailure`. */

@@ -13,7 +13,7 @@ import {
 } from './command-options.ts';
 import { objectOptions, objectPlace } from './object-options.ts';
 import { tenantOf } from './tenant-option.ts';
-import { timeOption } from './time-option.ts';
+import { rangeOptions as times, timeOption } from './time-option.ts';
 
 /** A backup in a place. Without a name: the newest complete one. */
 export interface NamedBackup {
@@ -82,13 +82,6 @@ type Syntax = CommandSyntax<BackupAction>;
 
 const from: OptionTable = { from: ['URL', 'the backup location: s3://BUCKET/PREFIX, or a directory'] };
 const named: OptionTable = { backup: ['NAME', 'a name from timbala backup list; by default the newest complete one'] };
-const times: OptionTable = {
-  start: [
-    'TIME',
-    'start of the time range, such as 2024-01-31T13:00:00Z, 2024-01-31 (UTC) or 1706706000; by default the beginning',
-  ],
-  end: ['TIME', 'end of the time range, in the same form'],
-};
 const deleted: OptionTable = {
   deleted: ['skip|restore', 'whether to bring back samples that were deleted on purpose; needed only if there are any'],
 };

@@ -3,7 +3,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { reportIfBug, retentionText, secondMs, TimbalaError } from '../base/index.ts';
 import { SystemClock } from '../node/index.ts';
 import { type ClusterStatusPage, mayStop, type ProblemsPage, whyNeededByPeers } from '../server/index.ts';
-import { answerFailure, type AskedNode, askNode, failureText, logInOf, nodeAt, notReached } from './asked-node.ts';
+import {
+  answerFailure,
+  type AskedNode,
+  failureText,
+  jsonErrorIn,
+  logInOf,
+  nodeAt,
+  notReached,
+  tryNode,
+} from './asked-node.ts';
 import type { ClusterCommand } from './cluster-arguments.ts';
 import { tableRows } from './table.ts';
 
@@ -101,17 +110,9 @@ async function ask(node: AskedNode, path: string, method: string, timeoutMs: num
   throw new TimbalaError('CLUSTER_REFUSED', jsonErrorIn(body) ?? `${node.url}/api/v1/${path} answered ${status}`);
 }
 
-async function request(
-  node: AskedNode,
-  path: string,
-  method: string,
-  timeoutMs: number,
-): Promise<{ status: number; ok: boolean; body: string }> {
-  const answer = await askNode(node, `/${path}`, {
-    method,
-    patienceMs: timeoutMs,
-    failed: (failure) => notReached(node, failure, `/${path}`),
-  });
+async function request(node: AskedNode, path: string, method: string, patienceMs: number) {
+  const answer = await tryNode(node, `/${path}`, { method, patienceMs });
+  if ('reason' in answer) throw notReached(node, answer, `/${path}`);
   return { ...answer, body: answer.body.toString() };
 }
 
@@ -126,14 +127,6 @@ function pageOf(answer: string, httpAddress: string): ClusterStatusPage {
     'CLUSTER_REFUSED',
     `the server at ${httpAddress} is not a Timbala node; name a node by --http-addr`,
   );
-}
-
-function jsonErrorIn(body: string): string | undefined {
-  try {
-    return (JSON.parse(body) as { error?: string }).error;
-  } catch {
-    return undefined;
-  }
 }
 
 /** Exported for tests. */

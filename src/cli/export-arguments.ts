@@ -7,7 +7,7 @@ import {
 } from '../export/index.ts';
 import { httpAddressOption, parserOf } from './command-options.ts';
 import { tenantOf, tenantOption } from './tenant-option.ts';
-import { timeOption } from './time-option.ts';
+import { rangeOptions, timeOption } from './time-option.ts';
 
 /** Writes samples of a running node to a file. */
 export interface ExportCommand {
@@ -36,11 +36,7 @@ export const parseExportCommand = parserOf<ExportCommand>({
       'PATH',
       'the file to write, compressed if it ends with .gz; by default standard output. For tsdb an empty directory',
     ],
-    start: [
-      'TIME',
-      'start of the time range, such as 2024-01-31T13:00:00Z, 2024-01-31 (UTC) or 1706706000; by default the oldest sample',
-    ],
-    end: ['TIME', 'end of the time range, in the same form'],
+    ...rangeOptions,
     'http-addr': httpAddressOption,
     ...tenantOption,
     partial: ['', 'if nodes are down or data is damaged, exports the rest; without this option, that is an error'],

@@ -5,16 +5,7 @@
 // a new field stays out until it is added here.
 import { errorMessage, secondMs, TimbalaError } from '../base/index.ts';
 import { writeTextFile } from '../node/index.ts';
-import {
-  answerFailure,
-  type AskedNode,
-  askNode,
-  errorIn,
-  failureText,
-  nodeAt,
-  type RequestFailure,
-  tooOld,
-} from './asked-node.ts';
+import { answerFailure, type AskedNode, errorIn, failureText, nodeAt, tooOld, tryNode } from './asked-node.ts';
 import type { ProgressPorts } from './progress.ts';
 import type { ReportCommand } from './report-arguments.ts';
 import { tarChunks } from './tar.ts';
@@ -95,9 +86,9 @@ const profile = (file: string, name: string, seconds: number): Item => ({
 /** Throws an error that says why, and what to do. */
 async function fetchItem(node: AskedNode, { path, contentOf, seconds }: Item): Promise<Uint8Array> {
   const signal = AbortSignal.timeout(patienceMs + (seconds ?? 0) * secondMs);
-  const failed = (failure: RequestFailure) =>
-    new Error(signal.aborted ? 'no answer in time' : failureText(node, failure));
-  const { status, body } = await askNode(node, path, { signal, failed });
+  const answer = await tryNode(node, path, { signal });
+  if ('reason' in answer) throw new Error(signal.aborted ? 'no answer in time' : failureText(node, answer));
+  const { status, body } = answer;
   if (status === 200) return contentOf(body);
   const text = body.toString();
   if (status === 404) throw new Error(failureText(node, tooOld));

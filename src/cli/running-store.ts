@@ -2,7 +2,7 @@
 import { RunningStore } from '../backup/index.ts';
 import { TimbalaError } from '../base/index.ts';
 import type { Clock, Random } from '../ports/index.ts';
-import { answerFailure, askNode, codedErrorIn, nodeAt, notReached, type RequestFailure, tooOld } from './asked-node.ts';
+import { answerFailure, codedErrorIn, nodeAt, notReached, type RequestFailure, tooOld, tryNode } from './asked-node.ts';
 
 /** Throws CLUSTER_NOT_REACHED if the address is invalid. */
 export function connectRunning(httpAddress: string, clock: Clock, random: Random): RunningStore {
@@ -16,13 +16,9 @@ export function connectRunning(httpAddress: string, clock: Clock, random: Random
   const send = async (message: Uint8Array, isChange: boolean): Promise<Uint8Array> => {
     const headers = { 'content-type': 'application/octet-stream' };
     const path = `/api/v1/${isChange ? 'admin/restore' : 'backup'}`;
-    const request = {
-      method: 'POST',
-      headers,
-      body: message,
-      failed: (failure: RequestFailure) => failed(failure, true),
-    };
-    const { status, body, headers: told } = await askNode(node, path, request);
+    const answer = await tryNode(node, path, { method: 'POST', headers, body: message });
+    if ('reason' in answer) throw failed(answer, true);
+    const { status, body, headers: told } = answer;
     if (status === 200 && told.get('content-type') === headers['content-type']) {
       hasAnswered = true;
       return new Uint8Array(body.buffer, body.byteOffset, body.length);

@@ -3,14 +3,7 @@
 import { minuteMs, secondMs, TimbalaError } from '../base/index.ts';
 import type { Clock } from '../ports/index.ts';
 import type { WriteRejection } from '../server/index.ts';
-import {
-  answerFailure,
-  type AskedNode,
-  connectionFailure,
-  failureText,
-  type RequestFailure,
-  requestNode,
-} from './asked-node.ts';
+import { answerFailure, type AskedNode, failureText, type RequestFailure, tryNode } from './asked-node.ts';
 
 /** How long to repeat a request while the node is busy or restarts. */
 const patienceMs = 10 * minuteMs;
@@ -61,18 +54,14 @@ async function tryWrite(node: AskedNode, body: Uint8Array, version: 1 | 2): Prom
     'x-prometheus-remote-write-version': version === 2 ? '2.0.0' : '0.1.0',
     'x-timbala-skipped-reasons': 'true',
   };
-  try {
-    const response = await requestNode(node, '/api/v1/write', { method: 'POST', headers, body });
-    const { status, ok } = response;
-    const text = await response.text();
-    const skipped = response.headers.get('x-timbala-skipped-samples');
-    if (skipped !== null && status === 200) return JSON.parse(text) as WriteRejection[];
-    // Older nodes answer as to any sender: with 204 to 1.0, and with 400 and a text to 2.0.
-    if (skipped !== null) return [{ reason: 'UNKNOWN', text: text.trim() || untold, samplesCount: Number(skipped) }];
-    // 200 alone is no success: the log-in page of a proxy has it.
-    if (status === 204) return [];
-    return { status, ...answerFailure(node, status, ok ? 'is not the answer of a node to a write' : text, 'write') };
-  } catch (cause) {
-    return connectionFailure(cause);
-  }
+  const answer = await tryNode(node, '/api/v1/write', { method: 'POST', headers, body });
+  if ('reason' in answer) return answer;
+  const { status, ok } = answer;
+  const [text, skipped] = [answer.body.toString(), answer.headers.get('x-timbala-skipped-samples')];
+  if (skipped !== null && status === 200) return JSON.parse(text) as WriteRejection[];
+  // Older nodes answer as to any sender: with 204 to 1.0, and with 400 and a text to 2.0.
+  if (skipped !== null) return [{ reason: 'UNKNOWN', text: text.trim() || untold, samplesCount: Number(skipped) }];
+  // 200 alone is no success: the log-in page of a proxy has it.
+  if (status === 204) return [];
+  return { status, ...answerFailure(node, status, ok ? 'is not the answer of a node to a write' : text, 'write') };
 }
