@@ -24,7 +24,7 @@ function settingsOf(yaml: string) {
   };
   const { settings: read, mistake, ignored } = parseNodeFile('timbala.yml', { ...files, checkTls() {} }, true);
   if (mistake) throw mistake;
-  const jobs = read.scraping.jobs.map(({ places: _places, shownYaml: _shown, ...job }) =>
+  const jobs = read.scraping.jobs.map(({ places: _places, shownJson: _shown, ...job }) =>
     // A flag that may be inherited stays undefined, which counts as false.
     Object.fromEntries(Object.entries(job).filter(([, value]) => value !== undefined && value !== false)),
   );

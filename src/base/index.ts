@@ -14,3 +14,4 @@ export { checked, runWithoutPause, uncounted, type Steps } from './steps.ts';
 export { type Attributes, Span, Trace } from './trace.ts';
 export { proxyUrlForm, proxyUrlOf, withoutPassword } from './urls.ts';
 export { dayMs, gib, hourMs, kib, mib, minuteMs, retentionText, secondMs, weekMs, yearMs } from './units.ts';
+export { remembering } from './remembering.ts';

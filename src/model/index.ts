@@ -42,7 +42,7 @@ export {
 } from './own-metrics.ts';
 export { appendSamples, mergeSamples } from './merge-samples.ts';
 export { compileRegex, Matcher, type MatchOperator, nameMatcher } from './matcher.ts';
-export { replacementOf } from './regex-replacement.ts';
+export { groupsOfMatch, type MatchedGroups, replacerOf } from './regex-replacement.ts';
 export {
   type CheckedPiece,
   liesIn,

@@ -1,84 +1,78 @@
 // Prometheus's relabeling: steps that change a set of labels, or drop it.
-import { compileRegex, Labels, replacementOf } from '../model/index.ts';
+import { compareUtf8, replacerOf } from '../model/index.ts';
 import type { Hashes } from '../ports/index.ts';
+import { patternOf } from './patterns.ts';
 import type { RelabelStep } from './steps.ts';
 
+/** What steps need of Labels. Another kind may change itself instead of making a copy. */
+interface Relabeled<Self> {
+  get(name: string): string;
+  with(name: string, value: string): Self;
+  filter(keep: (name: string) => boolean): Self;
+  entries(): [string, string][];
+}
+
 /** Undefined: a step has dropped the labels. */
-export type Relabeling = (labels: Labels) => Labels | undefined;
+export type Relabeling = <Given extends Relabeled<Given>>(labels: Given) => Given | undefined;
 
 export function relabelingOf(steps: readonly RelabelStep[], hashes: Hashes): Relabeling {
   const all = steps.map((step) => relabelingOfStep(step, hashes));
-  return (first) => all.reduce<Labels | undefined>((labels, step) => labels && step(labels), first);
-}
-
-const rememberedCharactersMax = 256 * 1024;
-
-/** Most texts come again and again, such as the names of metrics, and a look-up is far cheaper than a regular expression. */
-function remembering<Result>(compute: (text: string) => Result): (text: string) => Result {
-  const known = new Map<string, Result>();
-  let characters = 0;
-  return (text) => {
-    if (known.has(text)) return known.get(text) as Result;
-    if ((characters += text.length + 32) > rememberedCharactersMax) {
-      known.clear();
-      characters = 0;
-    }
-    // A copy, because a substring would keep its whole line in memory.
-    const copy = structuredClone(text);
-    const result = compute(copy);
-    known.set(copy, result);
-    return result;
-  };
+  return (first) => all.reduce<typeof first | undefined>((labels, step) => labels && step(labels), first);
 }
 
 /** Go changes one character into one, whatever stands beside it: ß stays, and no sigma is final. */
 const recased = (text: string, change: (character: string) => string): string =>
   Array.from(text, (each) => (change(each).length === each.length ? change(each) : each)).join('');
 
-export function relabelingOfStep(
-  { source_labels: sources, target_label: target, ...step }: RelabelStep,
-  hashes: Hashes,
-): Relabeling {
-  const pattern = compileRegex(step.regex);
-  const matches = remembering((text) => pattern.testExact(text));
-  const replaced = remembering((text) => {
-    const match = pattern.matcher(text);
-    return match.matches() ? [target, step.replacement].map((each) => replacementOf(pattern, match, each)) : [];
-  });
-  const mapped = (name: string, value: string): [string, string][] => {
-    const [, other] = replaced(name);
-    return other ? [[other, value]] : [];
-  };
-  return (labels) => {
-    const value = sources.map((name) => labels.get(name)).join(step.separator);
-    switch (step.action) {
-      case 'keep':
-      case 'drop':
-        return matches(value) === (step.action === 'keep') ? labels : undefined;
-      case 'keepequal':
-      case 'dropequal':
-        return (labels.get(target) === value) === (step.action === 'keepequal') ? labels : undefined;
-      case 'labelkeep':
-      case 'labeldrop':
-        return labels.filter((name) => matches(name) === (step.action === 'labelkeep'));
-      case 'labelmap':
-        return Labels.of([...labels.entries(), ...labels.entries().flatMap(([name, each]) => mapped(name, each))]);
-      case 'lowercase':
-        return labels.with(
-          target,
-          recased(value, (each) => each.toLowerCase()),
-        );
-      case 'uppercase':
-        return labels.with(
-          target,
-          recased(value, (each) => each.toUpperCase()),
-        );
-      case 'hashmod':
-        return labels.with(target, String(BigInt(`0x${hashes.md5(value).slice(16)}`) % BigInt(step.modulus)));
-      case 'replace': {
-        const [name, replacement = ''] = replaced(value);
-        return name ? labels.with(name, replacement) : labels;
-      }
+export function relabelingOfStep(step: RelabelStep, hashes: Hashes): Relabeling {
+  const { action, source_labels: sources, separator, target_label: target, modulus } = step;
+  const { test, exec, names } = patternOf(step.regex);
+  const valueOf = (labels: Relabeled<unknown>): string =>
+    sources.reduce((text, name, index) => (index > 0 ? text + separator : '') + labels.get(name), '');
+  const setting =
+    (change: (value: string) => string): Relabeling =>
+    (labels) =>
+      labels.with(target, change(valueOf(labels)));
+  switch (action) {
+    case 'keep':
+    case 'drop':
+      return (labels) => (test(valueOf(labels)) === (action === 'keep') ? labels : undefined);
+    case 'keepequal':
+    case 'dropequal':
+      return (labels) => ((labels.get(target) === valueOf(labels)) === (action === 'keepequal') ? labels : undefined);
+    case 'labelkeep':
+    case 'labeldrop':
+      return (labels) => labels.filter((name) => test(name) === (action === 'labelkeep'));
+    case 'lowercase':
+      return setting((value) => recased(value, (each) => each.toLowerCase()));
+    case 'uppercase':
+      return setting((value) => recased(value, (each) => each.toUpperCase()));
+    case 'hashmod':
+      // The Prometheus Operator gives every job this step, also with one shard.
+      return setting((value) =>
+        modulus === 1 ? '0' : String(BigInt(`0x${hashes.md5(value).slice(16)}`) % BigInt(modulus)),
+      );
+    case 'labelmap': {
+      const nameOf = replacerOf(step.replacement, names);
+      return (labels) => {
+        // If two get the same name, the later one wins.
+        const matching = labels
+          .entries()
+          .filter(([name]) => test(name))
+          .sort(([a], [b]) => compareUtf8(a, b));
+        return matching.reduce((all, [name, value]) => {
+          const other = nameOf(exec(name) ?? []);
+          return other ? all.with(other, value) : all;
+        }, labels);
+      };
     }
-  };
+    case 'replace': {
+      const [nameOf, replace] = [replacerOf(target, names), replacerOf(step.replacement, names)];
+      return (labels) => {
+        const groups = exec(valueOf(labels));
+        const name = groups && nameOf(groups);
+        return name ? labels.with(name, replace(groups)) : labels;
+      };
+    }
+  }
 }

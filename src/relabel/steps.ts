@@ -2,11 +2,11 @@
 import type * as z from 'zod';
 import { errorText } from '../base/index.ts';
 import { anyText, list, oneOf, optionalText, section, wholeNumber } from '../documents/yaml/index.ts';
-import { compileRegex } from '../model/index.ts';
+import { patternOf } from './patterns.ts';
 
 const regex = anyText.superRefine((pattern, context) => {
   try {
-    compileRegex(pattern);
+    patternOf(pattern);
   } catch (error) {
     context.addIssue(errorText(error));
   }

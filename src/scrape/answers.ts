@@ -11,6 +11,7 @@ import type {
   TargetRow,
 } from '../api/index.ts';
 import { mib, secondMs } from '../base/index.ts';
+import { printYaml } from '../documents/yaml/index.ts';
 import { defaultTenant, hasTenant, Labels } from '../model/index.ts';
 import { sleep } from '../ports/index.ts';
 import { maskedLabels, maskedSettings, maskedUrl } from '../targets/index.ts';
@@ -18,6 +19,7 @@ import type { ScrapePool } from './pool.ts';
 import { seriesOfMetric } from './reading/series-labels.ts';
 import type { Scraper } from './scraper.ts';
 import type { LastScrape, RunContext, TargetRun } from './target-run.ts';
+import { foundOf } from './target.ts';
 import type { ScrapeWatch } from './watch.ts';
 
 /** A member sends its report as one message. */
@@ -80,7 +82,7 @@ function* aboutPool(
         reason,
       } satisfies ShownDroppedTarget;
   } else if (!isOperator) yield {};
-  else if (kind === 'config') yield { yaml: settings.shownYaml };
+  else if (kind === 'config') yield { yaml: printYaml(JSON.parse(settings.shownJson)) };
   else {
     let output: Labels | undefined = Labels.of(labels);
     const steps = settings.relabel_configs.map((rule, index): ShownRelabelStep => {
@@ -126,7 +128,7 @@ function shownTarget({ target, last, slots }: TargetRun, { team }: RunContext): 
   const { job, tenant } = target;
   const url = maskedUrl(target.url.href);
   return {
-    discoveredLabels: maskedLabels(job.discoveredLabels(target.found)),
+    discoveredLabels: maskedLabels(job.discoveredLabels(foundOf(target))),
     labels: target.labels.toObject(),
     scrapePool: job.name,
     scrapeUrl: url,

@@ -1,21 +1,14 @@
-// The targets of one job: what its discoveries have found, after relabeling. Only groups that are new are relabeled. Of dropped targets,
-// which are most of a cluster of Kubernetes, only the number is kept.
+// The targets of each job: what its discoveries have found, after relabeling. In Kubernetes, hundreds of jobs see the same objects, and
+// each drops nearly all of them. So the labels of a new group are made once for all jobs, and a job keeps nothing of what it drops.
 import { kib, type Steps } from '../base/index.ts';
-import type { Labels } from '../model/index.ts';
-import { type DiscoveryMemory, type FoundGroup, type TargetSource, textBytes } from '../targets/discovery/index.ts';
-import type { NoTarget, PreparedJob, ScrapeTarget } from './target.ts';
+import type { DiscoveryMemory, FoundGroup, FoundTarget, TargetSource } from '../targets/discovery/index.ts';
+import { foundOf, type PreparedJob, type ScrapeTarget } from './target.ts';
 
-export interface DroppedTarget extends NoTarget {
-  readonly found: Labels;
-}
+type GroupList = readonly FoundGroup[];
 
-/** What has become of the members of a group. */
+/** The members of a group that no step has dropped. */
 interface GroupOutcome {
   readonly targets: ScrapeTarget[];
-  /** Of the heap, for `targets`. */
-  bytes: number;
-  /** With the invalid ones. */
-  droppedCount: number;
   invalidCount: number;
   /** Of the first invalid one. */
   mistake: string;
@@ -23,36 +16,38 @@ interface GroupOutcome {
   skippedCount: number;
 }
 
-const noOutcome = (): GroupOutcome => ({
-  targets: [],
-  bytes: 0,
-  droppedCount: 0,
-  invalidCount: 0,
-  mistake: '',
-  skippedCount: 0,
-});
+/** A pool's use of one source. */
+interface Intake {
+  readonly pool: ScrapePool;
+  readonly source: Pick<TargetSource, 'found'>;
+  /** The groups that were relabeled. */
+  seen: GroupList;
+  membersCount: number;
+  readonly outcomes: Map<FoundGroup, GroupOutcome>;
+}
 
-/** With its run and its connection. Labels are held as a list, and those that are stored also as a key. */
-const bytesOf = ({ found, storedLabels }: ScrapeTarget): number =>
-  found.pairs.reduce(
-    (sum, text, index) => sum + 8 + (index % 2) * textBytes(text),
-    4 * kib + 4 * storedLabels.key().length,
-  );
+const noGroups: GroupList = [];
+const noRest = { droppedCount: 0, invalidCount: 0, mistake: '', skippedCount: 0 };
+const membersCounts = new WeakMap<FoundGroup, number>();
+
+/** With its run and its connection. Labels are held as a list, and also as a key. */
+const bytesOf = ({ storedLabels, url }: ScrapeTarget): number =>
+  4 * kib + 4 * storedLabels.key().length + url.href.length;
 
 export class ScrapePool {
   readonly job: PreparedJob;
   readonly sources: readonly TargetSource[];
   /** By id. */
   targets = new Map<string, ScrapeTarget>();
-  /** Of all groups. */
-  rest: Readonly<Omit<GroupOutcome, 'targets'>> = noOutcome();
+  /** The invalid ones also count as dropped. */
+  rest = noRest;
   /** Equal on members with the same targets. */
   digest = 0;
   readonly #memory: DiscoveryMemory;
-  /** A number: so many were dropped, and that is all. */
-  readonly #outcomes = new WeakMap<FoundGroup, GroupOutcome | number>();
-  #groups: readonly FoundGroup[] = [];
-  #seen: readonly (readonly FoundGroup[] | undefined)[] | undefined;
+  readonly #intakes: readonly Intake[];
+  /** The targets of the pool before this one. */
+  readonly #inherited: { found: GroupList };
+  #isDue = true;
 
   /** `before`: the pool that had this name. Its targets stay until the new discoveries have answered. Memory is held under that name. */
   constructor(
@@ -65,6 +60,19 @@ export class ScrapePool {
     this.sources = sources;
     this.targets = before?.targets ?? this.targets;
     this.#memory = memory;
+    const earlier = this.#isAsking ? Array.from(this.targets.values(), foundOf) : [];
+    this.#inherited = { found: [{ members: () => earlier }] };
+    this.#intakes = [...sources, this.#inherited].map((source) => ({
+      pool: this,
+      source,
+      seen: noGroups,
+      membersCount: 0,
+      outcomes: new Map(),
+    }));
+  }
+
+  get #isAsking(): boolean {
+    return this.sources.some(({ found, failure }) => !found && !failure);
   }
 
   /** Why no target is scraped. Empty if they are. */
@@ -76,70 +84,121 @@ export class ScrapePool {
   }
 
   /** Relabels them again. */
-  *dropped(): Generator<DroppedTarget> {
-    for (const group of this.#groups) {
-      const known = this.#outcomes.get(group);
-      if (typeof known === 'object' && known.droppedCount === 0) continue;
-      for (const found of group.members()) {
-        const outcome = this.job.targetOf(found);
-        if ('reason' in outcome) yield { ...outcome, found };
+  *dropped(): Generator<{ readonly found: FoundTarget; readonly reason: string }> {
+    for (const { seen, outcomes } of this.#intakes) {
+      for (const group of seen.filter((each) => outcomes.get(each)?.targets.length !== membersCounts.get(each))) {
+        let index = 0;
+        for (const found of group.members()) {
+          const outcome = this.job.targetOf(found, { group, index: index++ });
+          if (typeof outcome === 'object') continue;
+          yield {
+            found,
+            reason: typeof outcome === 'string' ? outcome : this.job.droppedBy('relabel_configs', outcome),
+          };
+        }
       }
     }
   }
 
-  *update(): Steps<void> {
-    const lists = this.sources.map(({ found }) => found);
-    if (this.#seen?.every((seen, index) => seen === lists[index])) return;
-    const isAsking = this.sources.some(({ found, failure }) => !found && !failure);
-    const earlier = isAsking ? Array.from(this.targets.values(), ({ found }) => found) : [];
-    const groups = [...lists.flatMap((found) => found ?? []), { members: () => earlier }];
-    const targets = new Map<string, ScrapeTarget>();
-    const rest = noOutcome();
-    let digest = 0;
-    for (const group of groups) {
-      yield;
-      const outcome = this.#outcomes.get(group) ?? (yield* this.#relabel(group));
-      if (typeof outcome === 'number') {
-        rest.droppedCount += outcome;
-        continue;
-      }
-      for (const key of ['bytes', 'droppedCount', 'invalidCount', 'skippedCount'] as const) rest[key] += outcome[key];
-      rest.mistake ||= outcome.mistake;
-      for (const target of outcome.targets) {
-        if (targets.has(target.id)) continue;
-        targets.set(target.id, target);
-        if (!target.isLocal) digest ^= Number.parseInt(target.id.slice(0, 8), 16);
-      }
+  /** Lets these pools follow their sources. */
+  static *update(pools: readonly ScrapePool[]): Steps<void> {
+    for (const pool of pools) {
+      if (!pool.#isAsking) pool.#inherited.found = noGroups;
+      if (pool.rest.skippedCount > 0) pool.#forgetSkipped();
     }
-    this.#memory.set(this.job.name, rest.bytes);
-    this.#seen = isAsking || rest.skippedCount > 0 ? undefined : lists;
-    this.#groups = groups;
-    Object.assign(this, { targets, rest, digest });
+    const intakes = pools.flatMap((pool) => pool.#intakes);
+    for (const [list, users] of Map.groupBy(intakes, ({ source }) => source.found ?? noGroups))
+      for (const [seen, alike] of Map.groupBy(users, (intake) => intake.seen))
+        if (seen !== list) yield* ScrapePool.#follow(alike, new Set(seen), list);
+    for (const pool of pools) {
+      if (pool.#isDue) yield* pool.#collect();
+      pool.#count();
+    }
   }
 
-  *#relabel(group: FoundGroup): Steps<GroupOutcome | number> {
-    const outcome = noOutcome();
+  static *#follow(intakes: readonly Intake[], seen: Set<FoundGroup>, list: GroupList): Steps<void> {
+    let membersCount = 0;
+    const current = new Set(list);
+    for (const group of current) {
+      if (!seen.has(group)) yield* ScrapePool.#relabel(intakes, group);
+      membersCount += membersCounts.get(group) ?? 0;
+    }
+    for (const intake of intakes) {
+      Object.assign(intake, { seen: list, membersCount });
+      for (const group of intake.outcomes.keys().filter((each) => !current.has(each))) {
+        intake.outcomes.delete(group);
+        intake.pool.#isDue = true;
+      }
+    }
+  }
+
+  static *#relabel(intakes: readonly Intake[], group: FoundGroup): Steps<void> {
+    let index = 0;
     for (const found of group.members()) {
+      const origin = { group, index: index++ };
+      for (const { pool, outcomes } of intakes) {
+        const target = pool.job.targetOf(found, origin);
+        if (typeof target === 'number') continue;
+        const outcome = outcomes.get(group) ?? { targets: [], invalidCount: 0, mistake: '', skippedCount: 0 };
+        outcomes.set(group, outcome);
+        pool.#isDue = true;
+        if (typeof target === 'object') pool.#admit(target, outcome);
+        else if (outcome.invalidCount++ === 0) outcome.mistake = target;
+      }
       yield;
-      const target = this.job.targetOf(found);
-      if ('reason' in target) {
-        outcome.droppedCount++;
-        if (target.isMistake && outcome.invalidCount++ === 0) outcome.mistake = target.reason;
-      } else this.#admit(target, outcome);
     }
-    if (outcome.skippedCount > 0) return outcome;
-    const kept = outcome.targets.length + outcome.invalidCount === 0 ? outcome.droppedCount : outcome;
-    this.#outcomes.set(group, kept);
-    return kept;
+    membersCounts.set(group, index);
+    yield;
   }
 
   /** A target that is being scraped always stays. */
   #admit(target: ScrapeTarget, outcome: GroupOutcome): void {
-    const bytes = bytesOf(target);
-    const addedBytes = this.targets.has(target.id) ? 0 : bytes;
+    const addedBytes = this.targets.has(target.id) ? 0 : bytesOf(target);
     if (!this.#memory.fits(addedBytes)) return void outcome.skippedCount++;
     this.#memory.take(this.job.name, addedBytes);
     outcome.targets.push(target);
-    outcome.bytes += bytes;
+  }
+
+  *#collect(): Steps<void> {
+    const targets = new Map<string, ScrapeTarget>();
+    let [digest, bytes] = [0, 0];
+    for (const outcome of this.#intakes.flatMap(({ seen, outcomes }) =>
+      seen.flatMap((group) => outcomes.get(group) ?? []),
+    )) {
+      for (const target of outcome.targets) {
+        bytes += bytesOf(target);
+        if (targets.has(target.id)) continue;
+        targets.set(target.id, target);
+        if (!target.isLocal) digest ^= Number.parseInt(target.id.slice(0, 8), 16);
+      }
+      yield;
+    }
+    this.#memory.set(this.job.name, bytes);
+    this.#isDue = false;
+    Object.assign(this, { targets, digest });
+  }
+
+  #count(): void {
+    const rest = { ...noRest };
+    for (const { membersCount, outcomes } of this.#intakes) {
+      rest.droppedCount += membersCount;
+      for (const { targets, invalidCount, mistake, skippedCount } of outcomes.values()) {
+        rest.droppedCount -= targets.length + skippedCount;
+        rest.invalidCount += invalidCount;
+        rest.skippedCount += skippedCount;
+        rest.mistake ||= mistake;
+      }
+    }
+    this.rest = rest;
+  }
+
+  /** Memory may have become free for the targets that were skipped. */
+  #forgetSkipped(): void {
+    for (const intake of this.#intakes) {
+      const { outcomes, seen } = intake;
+      intake.seen = seen.filter((group) => !outcomes.get(group)?.skippedCount);
+      for (const [group, { skippedCount }] of outcomes) if (skippedCount > 0) outcomes.delete(group);
+    }
+    this.#isDue = true;
   }
 }

@@ -23,6 +23,9 @@ const stopMsMax = 10 * secondMs;
 
 const seriesKeyOf = ({ tenant, storedLabels }: ScrapeTarget): string => `${tenant} ${storedLabels.key()}`;
 
+/** Its place does not count: a job that is inserted moves all that follow. */
+const isSameJob = (a: ScrapeJob, b: ScrapeJob): boolean => a === b || isDeepStrictEqual(a, { ...b, places: a.places });
+
 export class Scraper {
   /** By the name of the job. */
   readonly pools = new Map<string, ScrapePool>();
@@ -31,6 +34,7 @@ export class Scraper {
   readonly context: RunContext;
   readonly watch: ScrapeWatch;
   readonly memory: DiscoveryMemory;
+  jobsBuiltCount = 0;
   readonly #ports: ScrapePorts;
   readonly #pacer: WorkPacer;
   readonly #discoveries: Discoveries;
@@ -112,7 +116,11 @@ export class Scraper {
     const around = { externalLabels: this.#externalLabels, ownHost: team.ownHost };
     const pools = this.#jobs.map((settings) => {
       const before = this.pools.get(settings.job_name);
-      if (before && isDeepStrictEqual([before.job.settings, before.job.around], [settings, around])) return before;
+      if (before && isSameJob(before.job.settings, settings) && isDeepStrictEqual(before.job.around, around)) {
+        before.job.settings = settings;
+        return before;
+      }
+      this.jobsBuiltCount++;
       return new ScrapePool(
         new PreparedJob(settings, around, this.#ports),
         this.#discoveries.sourcesOf(settings, settings.path),
@@ -121,8 +129,9 @@ export class Scraper {
       );
     });
     this.#discoveries.keepOnly(pools.flatMap(({ sources }) => sources));
-    for (const name of this.pools.keys()) if (!pools.some(({ job }) => job.name === name)) this.memory.set(name, 0);
-    for (const pool of pools) await this.#pacer.run(pool.update());
+    const names = new Set(pools.map(({ job }) => job.name));
+    for (const name of this.pools.keys()) if (!names.has(name)) this.memory.set(name, 0);
+    await this.#pacer.run(ScrapePool.update(pools));
     if (this.context.isStopping) return;
     this.pools.clear();
     for (const run of this.runs.values()) run.isGone = true;

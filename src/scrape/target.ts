@@ -1,9 +1,10 @@
 // Makes a target of discovered labels, as Prometheus does: the job's defaults, relabeling, checks.
-import { errorMessage, hashText, reportIfBug } from '../base/index.ts';
+import { errorMessage, hashText, present, reportIfBug } from '../base/index.ts';
 import { defaultTenant, isTenantName, Labels, tenantLabel, tenantNameExpected } from '../model/index.ts';
 import { formatDuration, parseDuration } from '../promql/numbers/index.ts';
 import { type Relabeling, relabelingOfStep } from '../relabel/index.ts';
 import { type ClientPorts, JobClient } from '../targets/client/index.ts';
+import { type FoundGroup, type FoundTarget, LabelDraft } from '../targets/discovery/index.ts';
 import type { ScrapePorts } from './contracts.ts';
 import { intervalMsMin, type ScrapeJob } from './settings/index.ts';
 import { parameterPrefix, targetUrlOf } from './target-url.ts';
@@ -12,8 +13,8 @@ export interface ScrapeTarget {
   /** Equal on all members. Another URL or interval makes another target. */
   readonly id: string;
   readonly job: PreparedJob;
-  /** As its discovery has given them. */
-  readonly found: Labels;
+  /** Where its discovered labels are. They are several times larger than all else, and seldom needed again. */
+  readonly origin: { readonly group: FoundGroup; readonly index: number };
   readonly tenant: string;
   readonly labels: Labels;
   /** With the external labels: those of its `up`. */
@@ -30,11 +31,8 @@ export interface ScrapeTarget {
   readonly isLocal: boolean;
 }
 
-/** Why discovered labels make no target. */
-export interface NoTarget {
-  readonly reason: string;
-  readonly isMistake: boolean;
-}
+/** Why discovered labels make no target: the index of the step that has dropped them, or their mistake. */
+export type NoTarget = number | string;
 
 export interface JobSurroundings {
   readonly externalLabels: Labels;
@@ -53,7 +51,8 @@ const labelsBytesMax = 64 * 1024;
 export const loopbackHost = /^(?:localhost|127(?:\.\d+){3}|\[::1\]|0\.0\.0\.0)(?=:\d+$|$)/i;
 
 export class PreparedJob {
-  readonly settings: ScrapeJob;
+  /** Is replaced when the job has only moved in its file. */
+  settings: ScrapeJob;
   readonly around: JobSurroundings;
   readonly client: JobClient;
   readonly targetSteps: readonly Relabeling[];
@@ -62,7 +61,7 @@ export class PreparedJob {
   readonly edition: number;
   /** Some of the metrics to which relabeling gives another name. */
   readonly renamed = new Map<string, string>();
-  readonly #defaults: readonly (readonly [string, string])[];
+  readonly #defaults: Labels;
 
   constructor(settings: ScrapeJob, around: JobSurroundings, ports: ClientPorts & Pick<ScrapePorts, 'hashes'>) {
     this.settings = settings;
@@ -72,7 +71,7 @@ export class PreparedJob {
     this.metricSteps = settings.metric_relabel_configs.map((step) => relabelingOfStep(step, ports.hashes));
     const ofLines = Object.entries(settings).filter(([key]) => /^(?:metric_|label_|honor_labels)/.test(key));
     this.edition = Number.parseInt(hashText(JSON.stringify([ofLines, around.externalLabels.pairs])).slice(0, 8), 16);
-    this.#defaults = [
+    this.#defaults = Labels.of([
       ['job', settings.job_name],
       ['__scheme__', settings.scheme],
       ['__metrics_path__', settings.metrics_path],
@@ -80,7 +79,7 @@ export class PreparedJob {
       ['__scrape_timeout__', formatDuration(settings.scrape_timeout)],
       ...Object.values(histogramKeys).map((key) => [`__${key}__`, String(settings[key] ?? false)] as const),
       ...Array.from(settings.params, ([name, [value = '']]) => [parameterPrefix + name, value] as const),
-    ];
+    ]);
   }
 
   get name(): string {
@@ -88,24 +87,19 @@ export class PreparedJob {
   }
 
   /** What relabeling begins with. */
-  discoveredLabels(found: Labels): Labels {
-    return this.#defaults.reduce(
-      (labels, [name, value]) => (found.has(name) ? labels : labels.with(name, value)),
-      found,
-    );
+  discoveredLabels(found: FoundTarget): Labels {
+    return new LabelDraft(found, this.#defaults).toLabels();
   }
 
-  targetOf(found: Labels): ScrapeTarget | NoTarget {
-    let labels: Labels | undefined = this.discoveredLabels(found);
-    for (const [index, step] of this.targetSteps.entries()) {
-      labels = step(labels);
-      if (!labels) return { reason: this.droppedBy('relabel_configs', index), isMistake: false };
-    }
+  targetOf(found: FoundTarget, origin: ScrapeTarget['origin']): ScrapeTarget | NoTarget {
+    const draft = new LabelDraft(found, this.#defaults);
+    const dropping = this.targetSteps.findIndex((step) => !step(draft));
+    if (dropping >= 0) return dropping;
     try {
-      return this.#checked(labels, found);
+      return this.#checked(Labels.of(draft.entries(false)), origin);
     } catch (error) {
       reportIfBug(error);
-      return { reason: errorMessage(error), isMistake: true };
+      return errorMessage(error);
     }
   }
 
@@ -113,7 +107,7 @@ export class PreparedJob {
     return `dropped by step ${index + 1} of ${steps} (${this.settings.places[steps][index]})`;
   }
 
-  #checked(all: Labels, found: Labels): ScrapeTarget {
+  #checked(all: Labels, origin: ScrapeTarget['origin']): ScrapeTarget {
     const { externalLabels, ownHost } = this.around;
     const { url, address, mistake } = targetUrlOf(all, this.settings.params);
     const times = { scrapeInterval: all.get('__scrape_interval__'), scrapeTimeout: all.get('__scrape_timeout__') };
@@ -140,7 +134,7 @@ export class PreparedJob {
     return {
       id,
       job: this,
-      found,
+      origin,
       tenant,
       labels,
       storedLabels,
@@ -153,6 +147,15 @@ export class PreparedJob {
       isLocal,
     };
   }
+}
+
+const remade = new WeakMap<FoundGroup, WeakRef<FoundTarget[]>>();
+
+/** As its discovery has given it. */
+export function foundOf({ origin: { group, index } }: ScrapeTarget): FoundTarget {
+  const members = remade.get(group)?.deref() ?? [...group.members()];
+  remade.set(group, new WeakRef(members));
+  return present(members[index], 'a member of the group');
 }
 
 function flagOf(labels: Labels, name: string): boolean | undefined {

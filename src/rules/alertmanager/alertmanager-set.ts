@@ -2,8 +2,8 @@
 import { fallBackTo, type Steps } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import type { Hashes } from '../../ports/index.ts';
-import { relabelingOf } from '../../relabel/index.ts';
-import type { FoundGroup, TargetSource } from '../../targets/discovery/index.ts';
+import { type Relabeling, relabelingOf } from '../../relabel/index.ts';
+import { type FoundGroup, LabelDraft, type TargetSource } from '../../targets/discovery/index.ts';
 import { maskedUrl } from '../../targets/index.ts';
 import type { AlertNotice, Delivery } from '../contracts.ts';
 import type { AlertingSettings, AlertmanagerSettings } from '../settings/index.ts';
@@ -13,9 +13,9 @@ import { AlertQueue, type QueuePorts } from './queue.ts';
 /** With `role: pod`, relabeling drops every other pod of the cluster. */
 const droppedShownMax = 1000;
 
-const urlOf = (labels: Labels): string =>
+const urlOf = (labels: LabelDraft): string =>
   `${labels.get('__scheme__')}://${labels.get('__address__')}${labels.get('__alerts_path__')}`;
-const isValid = (labels: Labels): boolean =>
+const isValid = (labels: LabelDraft): boolean =>
   /^[^/?#\s]+$/.test(labels.get('__address__')) && URL.canParse(urlOf(labels));
 
 export class AlertmanagerSet {
@@ -25,7 +25,7 @@ export class AlertmanagerSet {
   /** URLs that relabeling has dropped, or that are invalid. */
   dropped: readonly string[] = [];
   readonly #ports: QueuePorts;
-  readonly #relabel: (labels: Labels) => Labels | undefined;
+  readonly #relabel: Relabeling;
   readonly #alerts: MergedAlerts;
   /** It has no address. */
   readonly #held: AlertQueue;
@@ -55,7 +55,7 @@ export class AlertmanagerSet {
 
   /** Follows the sources. */
   *update(): Steps<void> {
-    const { scheme, path } = this.settings;
+    const defaults = Labels.of({ __scheme__: this.settings.scheme, __alerts_path__: this.settings.path });
     const lacksList = this.sources.some(({ found, failure }) => !found || (failure !== '' && found.length === 0));
     const [urls, dropped] = [new Set<string>(), new Set<string>()];
     for (const group of this.sources.flatMap(({ found }) => found ?? [])) {
@@ -63,10 +63,10 @@ export class AlertmanagerSet {
       if (!outcome) {
         const own: Record<'urls' | 'dropped', string[]> = { urls: [], dropped: [] };
         for (const found of group.members()) {
-          const given = Labels.of([['__scheme__', scheme], ['__alerts_path__', path], ...found.entries()]);
-          const kept = this.#relabel(given);
+          const draft = new LabelDraft(found, defaults);
+          const [given, kept] = [urlOf(draft), this.#relabel(draft)];
           if (kept && isValid(kept)) own.urls.push(urlOf(kept));
-          else if (dropped.size + own.dropped.length < droppedShownMax) own.dropped.push(maskedUrl(urlOf(given)));
+          else if (dropped.size + own.dropped.length < droppedShownMax) own.dropped.push(maskedUrl(given));
           yield;
         }
         this.#outcomes.set(group, (outcome = own));

@@ -8,7 +8,7 @@ const expiryMs = 4 * minuteMs;
 
 /** Relabeling drops `pod`. Returns the ends that Alertmanager is told. */
 function teller(): (tenant: string, nowMs: number, endsMs: Record<string, number>, name?: string) => number[] {
-  const alerts = new MergedAlerts((labels) => labels.without('pod'));
+  const alerts = new MergedAlerts((labels) => labels.with('pod', ''));
   return (tenant, nowMs, endsMs, name = 'A') => {
     const notices = Object.entries(endsMs).map(([pod, endsAtMs]) => ({
       labels: Labels.of({ tenant, name, pod }),

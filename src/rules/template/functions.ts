@@ -2,7 +2,7 @@
 import { LRUCache } from 'lru-cache';
 import { RE2JS } from 're2js';
 import { errorMessage } from '../../base/index.ts';
-import { compareUtf8, replacementOf } from '../../model/index.ts';
+import { compareUtf8, groupsOfMatch, replacerOf } from '../../model/index.ts';
 import { histogramLabel } from '../../promql/histograms/index.ts';
 import { durationSeconds, parseDuration, parseGoFloat } from '../../promql/numbers/index.ts';
 import type { RuleSample } from '../contracts.ts';
@@ -117,7 +117,8 @@ function replaceAll([text, replacement, whole]: readonly [string, string, string
     const [start, end] = [match.start(), match.end()];
     // An empty match directly after another one does not count.
     result +=
-      whole.slice(endOfLast, start) + (end > endOfLast || isFirst ? replacementOf(pattern, match, replacement) : '');
+      whole.slice(endOfLast, start) +
+      (end > endOfLast || isFirst ? replacerOf(replacement, pattern.namedGroups())(groupsOfMatch(match)) : '');
     demandLength(result.length);
     endOfLast = end;
     from = end > start ? end : end + ((whole.codePointAt(end) ?? 0) > 0xffff ? 2 : 1);

@@ -69,6 +69,6 @@ test('the shown settings have no secret', () => {
       'consul_sd_configs: [{token: hush}, {authorization: {credentials: hush}}, {bearer_token: hush}]',
     ),
   );
-  assert.doesNotMatch(job?.shownYaml ?? 'hush', /hush/);
-  assert.match(job?.shownYaml ?? '', /client_id: shop/);
+  assert.doesNotMatch(job?.shownJson ?? 'hush', /hush/);
+  assert.match(job?.shownJson ?? '', /"client_id":"shop"/);
 });

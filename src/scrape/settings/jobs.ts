@@ -2,7 +2,7 @@
 // document. An unsupported key is a mistake: a skipped job would have no `up`, so no alert would notice.
 import * as z from 'zod';
 import { beside, editDistance, errorText, minuteMs, secondMs } from '../../base/index.ts';
-import { anyText, ConfigFile, list, printYaml, section } from '../../documents/yaml/index.ts';
+import { anyText, ConfigFile, list, section } from '../../documents/yaml/index.ts';
 import { checkLogIns, type FilesAndChecks, maskedSettings, type RefuseKeys } from '../../targets/index.ts';
 import { inheritedKeys, jobShape, protocolNames } from './job-shape.ts';
 
@@ -21,7 +21,7 @@ export interface ScrapeJob extends GivenJob {
     readonly string[]
   >;
   /** As it is written, without secrets. */
-  readonly shownYaml: string;
+  readonly shownJson: string;
 }
 
 export interface ScrapeSettings {
@@ -114,7 +114,7 @@ function jobAt(
     relabel_configs: placesOf('relabel_configs'),
     metric_relabel_configs: placesOf('metric_relabel_configs'),
   };
-  return { ...job, path, places, shownYaml: printYaml(maskedSettings(written)) };
+  return { ...job, path, places, shownJson: JSON.stringify(maskedSettings(written)) };
 }
 
 /** A job has too many keys to list them in an error. */

@@ -2,7 +2,7 @@
 import type { Scraper } from '../../scrape/index.ts';
 import { byLabel, family, type MetricFamily, single } from '../metrics/registry.ts';
 
-export function scrapeFamilies({ pools, runs, watch, memory, context }: Scraper): MetricFamily[] {
+export function scrapeFamilies({ pools, runs, watch, memory, context, jobsBuiltCount }: Scraper): MetricFamily[] {
   const { counts, outbox, rooms } = context;
   const jobs = Array.from(pools, ([name, { targets, rest, sources }]) => {
     const own = [...targets.keys()].filter((id) => runs.get(id)?.last).length;
@@ -36,6 +36,11 @@ export function scrapeFamilies({ pools, runs, watch, memory, context }: Scraper)
       'timbala_scrape_memory_bytes',
       'Memory for answers, known series, samples waiting for storage, and discovery.',
       byLabel('use', { ...uses, discovery: memory.usedBytes }),
+    ),
+    single(
+      'timbala_scrape_jobs_built_total',
+      'Jobs that were set up because they were new or had changed.',
+      jobsBuiltCount,
     ),
     single('timbala_scrape_samples_total', 'Samples in the answers of targets that were up.', counts.samples),
     single('timbala_scrape_takeovers_total', 'Scrapes that another member should have made.', counts.takeovers),

@@ -1,12 +1,11 @@
 // The running discoveries of all jobs, or of all Alertmanagers. Equal settings share one, also across a reload, so a changed job keeps
 // its targets.
-import { isDeepStrictEqual } from 'node:util';
 import type { DiscoveriesSettings } from '../discovery-keys.ts';
 import { consulSource } from './consul.ts';
 import { KubernetesSource } from './kubernetes/source.ts';
 import { ObjectWatches } from './kubernetes/watches.ts';
 import { dnsSource, fileSource, httpSource } from './lists.ts';
-import { listedGroups, type SourcePorts, type TargetSource } from './source.ts';
+import { keyOfSettings, listedGroups, type SourcePorts, type TargetSource } from './source.ts';
 
 type Kind = Exclude<keyof DiscoveriesSettings, 'static_configs'>;
 type Start<Given> = (given: Given, path: string, ports: SourcePorts, watches: ObjectWatches) => TargetSource;
@@ -22,8 +21,8 @@ const sources: { readonly [Name in Kind]: Start<DiscoveriesSettings[Name][number
 export class Discoveries {
   readonly #ports: SourcePorts;
   readonly #watches: ObjectWatches;
-  /** Each with its settings, and the folder from which their paths count. */
-  readonly #running = new Map<TargetSource, unknown>();
+  /** By their settings, and the folder from which their paths count. */
+  readonly #running = new Map<string, TargetSource>();
 
   constructor(ports: SourcePorts) {
     this.#ports = ports;
@@ -34,10 +33,9 @@ export class Discoveries {
   sourcesOf(settings: DiscoveriesSettings, path: string): TargetSource[] {
     const shared = <Name extends Kind>(kind: Name): TargetSource[] =>
       settings[kind].map((given) => {
-        const key = [given, path.replace(/[^\\/]*$/, '')];
-        const [source = sources[kind](given, path, this.#ports, this.#watches)] =
-          this.#running.entries().find(([, other]) => isDeepStrictEqual(key, other)) ?? [];
-        this.#running.set(source, key);
+        const key = keyOfSettings([given, path.replace(/[^\\/]*$/, '')]);
+        const source = this.#running.get(key) ?? sources[kind](given, path, this.#ports, this.#watches);
+        this.#running.set(key, source);
         return source;
       });
     return [
@@ -47,9 +45,11 @@ export class Discoveries {
   }
 
   keepOnly(used: readonly TargetSource[]): void {
-    for (const source of new Set(this.#running.keys()).difference(new Set(used))) {
+    const kept = new Set(used);
+    for (const [key, source] of this.#running) {
+      if (kept.has(source)) continue;
       source.stop?.();
-      this.#running.delete(source);
+      this.#running.delete(key);
     }
   }
 }

@@ -1,4 +1,5 @@
 export { Discoveries } from './discoveries.ts';
 export { DiscoveryMemory, textBytes } from './memory.ts';
 export { WorkPacer } from './pacer.ts';
-export type { FoundGroup, TargetSource } from './source.ts';
+export { LabelDraft } from './label-draft.ts';
+export type { FoundGroup, FoundTarget, TargetSource } from './source.ts';

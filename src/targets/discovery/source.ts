@@ -7,9 +7,17 @@ import type { WorkPacer } from './pacer.ts';
 import type { DiscoveriesSettings } from '../discovery-keys.ts';
 import { type DiscoveryMemory, textBytes } from './memory.ts';
 
+/** The discovered labels of a target, in any order. Relabeling reads few of them, so they need not exist as a list. */
+export interface FoundTarget {
+  get(name: string): string;
+  /** Without `needsMeta`, it may leave out those that begin with __meta_. Of equal names, the last counts. */
+  entries(needsMeta: boolean): [string, string][];
+}
+
 /** Targets that are found together. Their labels are many times larger than what they are made of, so they are made only on demand. */
 export interface FoundGroup {
-  members(): Iterable<Labels>;
+  /** Each call gives the same ones, in the same order. */
+  members(): Iterable<FoundTarget>;
 }
 
 export interface TargetSource {
@@ -127,3 +135,7 @@ export const dnsTarget = (name: string, { host, port }: DnsAddress, usualPort: n
     __meta_dns_name: name,
     ...(port !== undefined && { __meta_dns_srv_record_target: `${host}.`, __meta_dns_srv_record_port: String(port) }),
   });
+
+/** Equal for equal settings. */
+export const keyOfSettings = (settings: unknown): string =>
+  JSON.stringify(settings, (_, value: unknown) => (value instanceof Map ? [...value] : value));

@@ -1,8 +1,9 @@
 // The targets of an object of Kubernetes in each of the six roles, with the labels that Prometheus gives them. Here their names lack the
-// prefix __meta_kubernetes_, which is added last.
-import { Labels } from '../../../model/index.ts';
+// prefix __meta_kubernetes_.
+import { remembering } from '../../../base/index.ts';
 import type { KubernetesRole } from '../../discovery-keys.ts';
 import { hostAndPort, sanitized } from '../source.ts';
+import { type TargetFields, LayeredTarget } from './layered-target.ts';
 import type { KubernetesObject, ObjectKind } from './objects.ts';
 
 export interface RelatedObjects {
@@ -13,35 +14,41 @@ export interface RelatedObjects {
   find<Kind extends ObjectKind>(kind: Kind, namespace: string, name: string): KubernetesObject<Kind> | undefined;
 }
 
-type Fields = Readonly<Record<string, string | number | boolean | undefined>>;
+/** Of one target. */
+type Layers = readonly TargetFields[];
 type Pod = KubernetesObject<'pod'>;
 
-const addressOf = (host: string, port: number | undefined): Fields => ({
+const addressOf = (host: string, port: number | undefined): TargetFields => ({
   __address__: port === undefined ? host : hostAndPort(host, port),
 });
 
-const mapFields = (prefix: string, presentPrefix: string, texts: Readonly<Record<string, string>>): Fields =>
-  Object.fromEntries(
-    Object.entries(texts).flatMap(([key, value]) => [
-      [prefix + sanitized(key), value],
-      [presentPrefix + sanitized(key), true],
-    ]),
-  );
+/** A large cluster has millions of labels, but few names. */
+const namesAfter = remembering((prefix) => remembering((key) => prefix + sanitized(key)));
 
-function objectFields(kind: ObjectKind, object: KubernetesObject | undefined): Fields {
-  if (!object) return {};
+function mapFields(prefix: string, presentPrefix: string, texts: Readonly<Record<string, string>>): TargetFields {
+  const [nameOf, presentOf] = [namesAfter(prefix), namesAfter(presentPrefix)];
+  const fields: Record<string, string> = {};
+  for (const [key, value] of Object.entries(texts)) {
+    fields[nameOf(key)] = value;
+    fields[presentOf(key)] = 'true';
+  }
+  return fields;
+}
+
+function objectFields(kind: ObjectKind, object: KubernetesObject | undefined): Layers {
+  if (!object) return [];
   const { name, labels, annotations } = object.metadata;
-  return {
-    ...(kind !== 'namespace' && { [`${kind}_name`]: name }),
-    ...mapFields(`${kind}_label_`, `${kind}_labelpresent_`, labels),
-    ...mapFields(`${kind}_annotation_`, `${kind}_annotationpresent_`, annotations),
-  };
+  return [
+    kind === 'namespace' ? {} : { [`${kind}_name`]: name },
+    mapFields(`${kind}_label_`, `${kind}_labelpresent_`, labels),
+    mapFields(`${kind}_annotation_`, `${kind}_annotationpresent_`, annotations),
+  ];
 }
 
 const controllerOf = (object: KubernetesObject | undefined) =>
   object?.metadata.ownerReferences.find(({ controller }) => controller);
 
-function podFields(pod: Pod, { find, namesJob }: RelatedObjects): Fields {
+function podFields(pod: Pod, { find, namesJob }: RelatedObjects): TargetFields {
   const { metadata, spec, status } = pod;
   const controller = controllerOf(pod);
   const ownerThrough = (between: 'replicaset' | 'job', wanted: string): string | undefined => {
@@ -52,7 +59,6 @@ function podFields(pod: Pod, { find, namesJob }: RelatedObjects): Fields {
     return owner?.kind === wanted ? owner.name : undefined;
   };
   return {
-    ...objectFields('pod', pod),
     pod_ip: status.podIP,
     pod_host_ip: status.hostIP,
     pod_phase: status.phase,
@@ -84,28 +90,28 @@ interface ServedPort {
   readonly ip: string;
   readonly port: KubernetesObject<'endpointslice'>['ports'][number];
   readonly endpoint: Pick<KubernetesObject<'endpointslice'>['endpoints'][number], 'nodeName' | 'targetRef'>;
-  readonly fields: Fields;
+  readonly fields: TargetFields;
 }
 
 /** Adds what is known of the pods behind a service, and a target for each of their further ports. */
-function withPods(served: readonly ServedPort[], related: RelatedObjects): Fields[] {
+function withPods(served: readonly ServedPort[], related: RelatedObjects): Layers[] {
   const byPod = Map.groupBy(served, ({ endpoint: { targetRef: to } }) =>
     to.kind === 'Pod' ? related.find('pod', to.namespace, to.name) : undefined,
   );
   return [...byPod].flatMap(([pod, own]) => {
-    const ofPod = pod && podFields(pod, related);
+    const ofPod = pod ? [...objectFields('pod', pod), podFields(pod, related)] : [];
     const ports = pod ? containerPorts(pod).filter((each) => each.pod_container_port_number !== undefined) : [];
-    const targets = own.map(({ ip, port, fields, endpoint: { nodeName, targetRef } }): Fields => {
+    const targets = own.map(({ ip, port, fields, endpoint: { nodeName, targetRef } }): Layers => {
       const node = related.find('node', '', nodeName || (targetRef.kind === 'Node' ? targetRef.name : ''));
       const equal = ports.filter((each) => each.pod_container_port_number === port.port);
       const container = equal.find((each) => each.pod_container_name === equal.at(-1)?.pod_container_name);
-      return { ...addressOf(ip, port.port), ...fields, ...objectFields('node', node), ...ofPod, ...container };
+      return [addressOf(ip, port.port), fields, ...objectFields('node', node), ...ofPod, container ?? {}];
     });
     if (!pod?.status.podIP) return targets;
     const further = ports.filter((each) => !own.some(({ port }) => port.port === each.pod_container_port_number));
     return [
       ...targets,
-      ...further.map((each) => ({ ...addressOf(pod.status.podIP, each.pod_container_port_number), ...ofPod, ...each })),
+      ...further.map((each) => [addressOf(pod.status.podIP, each.pod_container_port_number), ...ofPod, each]),
     ];
   });
 }
@@ -113,7 +119,10 @@ function withPods(served: readonly ServedPort[], related: RelatedObjects): Field
 const nodeAddressTypes = ['InternalIP', 'InternalDNS', 'ExternalIP', 'ExternalDNS', 'LegacyHostIP', 'Hostname'];
 
 const roles: {
-  readonly [Role in KubernetesRole]: (object: KubernetesObject<Role>, related: RelatedObjects) => Fields[];
+  readonly [Role in KubernetesRole]: (
+    object: KubernetesObject<Role>,
+    related: RelatedObjects,
+  ) => (TargetFields | Layers)[];
 } = {
   node({ metadata, spec, status }) {
     const [first] = nodeAddressTypes.flatMap((wanted) => status.addresses.filter(({ type }) => type === wanted));
@@ -133,15 +142,14 @@ const roles: {
     const { podIP, containerStatuses, initContainerStatuses } = pod.status;
     const node = related.find('node', '', pod.spec.nodeName);
     if (podIP === '' || (related.needsNode && !node)) return [];
-    const common = { ...podFields(pod, related), ...objectFields('node', node) };
-    return containerPorts(pod).map((each) => ({
-      ...addressOf(podIP, each.pod_container_port_number),
+    const common = [podFields(pod, related), ...objectFields('node', node)];
+    const statuses = [...containerStatuses, ...initContainerStatuses];
+    return containerPorts(pod).map((each) => [
+      addressOf(podIP, each.pod_container_port_number),
       ...common,
-      ...each,
-      pod_container_id: [...containerStatuses, ...initContainerStatuses].find(
-        ({ name }) => name === each.pod_container_name,
-      )?.containerID,
-    }));
+      each,
+      { pod_container_id: statuses.find(({ name }) => name === each.pod_container_name)?.containerID },
+    ]);
   },
 
   service({ metadata, spec, status }) {
@@ -177,7 +185,7 @@ const roles: {
         }),
       ),
     );
-    return withPods(served, related).map((fields) => ({ ...ofService, ...fields }));
+    return withPods(served, related).map((layers) => layers.concat(ofService));
   },
 
   endpointslice({ metadata, addressType, endpoints, ports }, related) {
@@ -212,8 +220,8 @@ const roles: {
         return endpoint.addresses.map((ip) => ({ ip, port, endpoint, fields }));
       }),
     );
-    const common = { ...objectFields('service', service), endpointslice_address_type: addressType };
-    return withPods(served, related).map((fields) => ({ ...common, ...fields }));
+    const common = [...objectFields('service', service), { endpointslice_address_type: addressType }];
+    return withPods(served, related).map((layers) => layers.concat(common));
   },
 
   ingress({ spec }) {
@@ -230,27 +238,16 @@ const roles: {
   },
 };
 
-/** A large cluster has millions of labels, but few names. As the key of a property, each text is held once. */
-const prefixed = (fields: Fields): Record<string, string> =>
-  Object.fromEntries(
-    Object.entries(fields).map(([name, value = '']) => [
-      name === '__address__' || name === 'instance' ? name : `__meta_kubernetes_${name}`,
-      String(value),
-    ]),
-  );
-
 export function targetsOfObject<Role extends KubernetesRole>(
   role: Role,
   object: KubernetesObject,
   related: RelatedObjects,
-): Labels[] {
+): LayeredTarget[] {
   const { namespace } = object.metadata;
-  const common = {
-    namespace,
+  const common: Layers = [
+    { namespace },
     ...objectFields(role, object),
     ...objectFields('namespace', related.find('namespace', '', namespace)),
-  };
-  return roles[role](object as KubernetesObject<Role>, related).map((fields) =>
-    Labels.of(prefixed({ ...common, ...fields })),
-  );
+  ];
+  return roles[role](object as KubernetesObject<Role>, related).map((own) => new LayeredTarget(common.concat(own)));
 }

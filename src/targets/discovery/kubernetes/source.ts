@@ -1,10 +1,9 @@
 // One entry of `kubernetes_sd_configs`: watches the objects that its role needs, and offers a group of targets for each. After a
 // change, only those groups are replaced that depend on it.
 import { secondMs, type Steps } from '../../../base/index.ts';
-import type { Labels } from '../../../model/index.ts';
 import { sleep } from '../../../ports/index.ts';
 import type { KubernetesSettings } from '../../discovery-keys.ts';
-import type { FoundGroup, SourcePorts, TargetSource } from '../source.ts';
+import type { FoundGroup, FoundTarget, SourcePorts, TargetSource } from '../source.ts';
 import { type HeldObject, type KubernetesObject, objectKey, type ObjectKind, objectKinds } from './objects.ts';
 import { type RelatedObjects, targetsOfObject } from './roles.ts';
 import type { ObjectWatch, ObjectWatches } from './watches.ts';
@@ -15,26 +14,26 @@ const gatherMs = secondMs;
 /** A related object that was found, or a test of whether one is still missing. */
 type Dependence = HeldObject | (() => boolean);
 
+/** Takes the related objects from `dependences`, in the order in which it needs them, and adds those that are not there yet. */
+type MakeTargets = (object: HeldObject, dependences: Dependence[]) => FoundTarget[];
+
 class ObjectGroup implements FoundGroup {
   readonly #object: HeldObject;
-  readonly #make: (object: HeldObject, dependences: Dependence[]) => Labels[];
+  readonly #make: MakeTargets;
   /** As of the first time that its targets were made. */
-  #dependences: readonly Dependence[] | undefined;
+  readonly #dependences: Dependence[] = [];
 
-  constructor(object: HeldObject, make: (object: HeldObject, dependences: Dependence[]) => Labels[]) {
+  constructor(object: HeldObject, make: MakeTargets) {
     this.#object = object;
     this.#make = make;
   }
 
   get isCurrent(): boolean {
-    return this.#dependences?.every((each) => (typeof each === 'function' ? each() : each.isCurrent)) ?? true;
+    return this.#dependences.every((each) => (typeof each === 'function' ? each() : each.isCurrent));
   }
 
-  members(): Labels[] {
-    const dependences: Dependence[] = [];
-    const members = this.#make(this.#object, dependences);
-    this.#dependences ??= dependences.slice();
-    return members;
+  members(): FoundTarget[] {
+    return this.#make(this.#object, this.#dependences);
   }
 }
 
@@ -120,7 +119,7 @@ export class KubernetesSource implements TargetSource {
     return listed.length > 0 ? all : undefined;
   }
 
-  readonly #make = (object: HeldObject, dependences: Dependence[]): Labels[] => {
+  readonly #make: MakeTargets = (object, dependences) => {
     const read = new Map<string, KubernetesObject | undefined>();
     const related: RelatedObjects = {
       needsNode: this.#watches.some(({ order }) => order.kind === 'node'),
@@ -128,9 +127,8 @@ export class KubernetesSource implements TargetSource {
       find: <Kind extends ObjectKind>(kind: Kind, namespace: string, name: string) => {
         const [watches, key] = [this.#watchesByKind.get(kind), objectKey({ namespace, name })];
         if (watches && !read.has(kind + key)) {
-          const found = lookUp(watches, key);
-          dependences.push(found ?? isMissing(watches, key));
-          read.set(kind + key, found?.read());
+          const found = (dependences[read.size] ??= lookUp(watches, key) ?? isMissing(watches, key));
+          read.set(kind + key, typeof found === 'function' ? undefined : found.read());
         }
         return read.get(kind + key) as KubernetesObject<Kind> | undefined;
       },

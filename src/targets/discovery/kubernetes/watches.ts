@@ -1,14 +1,13 @@
 // Lists objects of Kubernetes and then watches their changes. All jobs share one watch for each kind, namespace and selector. A request
 // that fails is repeated where it was, because a list is what loads an API server most. A watch that has expired lists again, and keeps
 // its objects until it has the whole new list.
-import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import { errorText, mib, minuteMs, reportIfBug, secondMs } from '../../../base/index.ts';
 import { sleep, type Timer } from '../../../ports/index.ts';
 import { JobClient, parseJson, StatusError } from '../../client/job-client.ts';
 import { logInKeys, type LogInSettings } from '../../log-in.ts';
 import { NoDiscoveryMemory, textBytes } from '../memory.ts';
-import { hostAndPort, type SourcePorts } from '../source.ts';
+import { hostAndPort, keyOfSettings, type SourcePorts } from '../source.ts';
 import { HeldObject, objectKey, type ObjectKind, objectKinds } from './objects.ts';
 
 const accountFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -247,26 +246,25 @@ export class ObjectWatch {
 
 export class ObjectWatches {
   readonly #ports: SourcePorts;
-  readonly #running = new Set<ObjectWatch>();
+  readonly #running = new Map<string, ObjectWatch>();
 
   constructor(ports: SourcePorts) {
     this.#ports = ports;
   }
 
   join(order: WatchOrder, listener: () => void): ObjectWatch {
-    const watch =
-      this.#running.values().find((each) => isDeepStrictEqual(each.order, order)) ??
-      new ObjectWatch(order, this.#ports);
-    this.#running.add(watch);
+    const key = keyOfSettings(order);
+    const watch = this.#running.get(key) ?? new ObjectWatch(order, this.#ports);
+    this.#running.set(key, watch);
     watch.listeners.add(listener);
     return watch;
   }
 
   leave(listener: () => void): void {
-    for (const watch of this.#running) {
+    for (const [key, watch] of this.#running) {
       if (!watch.listeners.delete(listener) || watch.listeners.size > 0) continue;
       watch.stop();
-      this.#running.delete(watch);
+      this.#running.delete(key);
     }
   }
 }
