@@ -31,11 +31,30 @@ const lastingRoles = ['main', 'ingester', 'scrape', 'rules'];
 
 type Usage = Map<string, { readonly unit: keyof typeof slack; readonly amount: number }>;
 
-/** Without those of data files that exist, whose number follows flushes and merges. */
-function descriptorsCountOf(pid: number): number {
+/** The running pods, by the sockets that lead to them. A member keeps one for five minutes after it has stood in for another. */
+function podSocketsOf(pid: number, { pods }: Load): Map<string, string> {
+  const hexOf = (ip: string): string =>
+    Buffer.from(ip.split('.').map(Number).toReversed()).toString('hex').toUpperCase();
+  const running = new Set(pods.map(({ ip }) => hexOf(ip)));
+  const rows = readFileSync(`/proc/${pid}/net/tcp`, 'utf8')
+    .split('\n')
+    .map((row) => row.trim().split(/\s+/));
+  return new Map(
+    rows.flatMap(({ 2: remote = '', 9: inode }) =>
+      running.has(remote.slice(0, 8)) ? [[`socket:[${inode}]`, remote]] : [],
+    ),
+  );
+}
+
+/** Without those of data files that exist, whose number follows flushes and merges, and without one connection to each running pod. */
+function descriptorsCountOf(pid: number, load: Load): number {
+  const [sockets, connected] = [podSocketsOf(pid, load), new Set<string | undefined>([undefined])];
   const isCounted = (name: string): boolean => {
     try {
-      return !/\/parts\/.*(?<!\(deleted\))$/.test(readlinkSync(`/proc/${pid}/fd/${name}`));
+      const target = readlinkSync(`/proc/${pid}/fd/${name}`);
+      const isFirstToPod = !connected.has(sockets.get(target));
+      connected.add(sockets.get(target));
+      return !isFirstToPod && !/\/parts\/.*(?<!\(deleted\))$/.test(target);
     } catch {
       // It was closed meanwhile.
       return false;
@@ -44,7 +63,7 @@ function descriptorsCountOf(pid: number): number {
   return readdirSync(`/proc/${pid}/fd`).filter(isCounted).length;
 }
 
-async function usageOf({ folder, process: { pid } }: Server): Promise<Usage> {
+async function usageOf({ folder, process: { pid } }: Server, load: Load): Promise<Usage> {
   const file = join(folder, 'threads');
   writeFileSync(file, '');
   process.kill(pid, 'SIGUSR2');
@@ -59,7 +78,7 @@ async function usageOf({ folder, process: { pid } }: Server): Promise<Usage> {
     ),
   );
   await sleep(size.scrapeIntervalMs);
-  const usage: Usage = new Map([['the process', { unit: 'descriptors', amount: descriptorsCountOf(pid) }]]);
+  const usage: Usage = new Map([['the process', { unit: 'descriptors', amount: descriptorsCountOf(pid, load) }]]);
   for (const [role, threads] of Map.groupBy(read(), (thread) => thread.role)) {
     usage.set(`the heap of ${role}`, {
       unit: 'heap bytes',
@@ -118,7 +137,7 @@ export async function runLeaks({ t, folder, names, findings, checkout }: Setting
     // Connections close, and the series of the last rule end.
     await sleep(3 * size.ruleIntervalMs);
     const usages = [];
-    for (const node of nodes) usages.push(await usageOf(node));
+    for (const node of nodes) usages.push(await usageOf(node, load));
     return usages;
   }
 
