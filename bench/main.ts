@@ -11,6 +11,7 @@ import { benchClusterGrowth } from './cluster-growth.ts';
 import { benchBusyServer } from './busy.ts';
 import { benchCapacity, benchCores } from './capacity.ts';
 import { benchDay } from './day.ts';
+import { benchDiscovery } from './discovery.ts';
 import { benchFill } from './fill.ts';
 import { benchGrowth } from './growth.ts';
 import { benchHistograms } from './histograms.ts';
@@ -37,7 +38,7 @@ import { targetsTable } from './targets.ts';
 import { benchTenants, tenantServers } from './tenants.ts';
 import { benchYears } from './years.ts';
 
-const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape|growth|long|years|storage|replay|all [options]
+const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape|discovery|growth|long|years|storage|replay|all [options]
        npm run bench -- cluster|cluster-growth|fill|import|backup|merges|rewrites|cores|tenants [options]
        npm run bench -- day [--scenario=large] [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
@@ -51,8 +52,8 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape
   --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too
   --twice                    measures this version twice, to show how much it differs from itself
   --only=NAME[,NAME]         timbala, prometheus, victoriametrics, mimir, thanos
-  --scenario=PATTERN         of ingest, query, scrape, histograms, long, years, cluster, chores, backup and fill: only those whose
-                             name matches this regular expression, such as 'second load', 'head' or 'Q4'; backup has
+  --scenario=PATTERN         of ingest, query, scrape, discovery, histograms, long, years, cluster, chores, backup and fill: only those
+                             whose name matches this regular expression, such as 'second load', 'head' or 'Q4'; backup has
                              'one node' and 'five nodes', fill has 'join' and 'lost'
   --scale=FACTOR             0.1: a tenth of the load (default 1)
   --rounds=N                 interleaved rounds, of which the median counts (default 3)
@@ -122,6 +123,7 @@ const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Ro
   busy: async (options) => (await benchBusyServer(options)).rows(),
   rules: async (options) => (await benchRules(options)).rows(),
   scrape: (options) => benchScrape(options, new RegExp(flags.scenario, 'i')),
+  discovery: (options) => benchDiscovery(options, new RegExp(flags.scenario, 'i')),
   histograms: async (options) => (await benchHistograms(options, new RegExp(flags.scenario, 'i'))).rows(),
   growth: async (options) => (await benchGrowth(options)).rows(),
   long: (options) => benchLongRanges(options, new RegExp(flags.scenario, 'i')),

@@ -20,6 +20,9 @@ const targets = [
   target('D4', /^D4 /, ['≤', 0.5, before], ['≤', 1000]),
   target('D5', /^D5 one/, ['≤', 1, before], ['≤', 0.6, prometheus]),
   target('D5', /^D5 three/, ['≤', 1, before], ['≤', 2, prometheus]),
+  target('K1', /^K1 /, ['≤', 1, prometheus]),
+  target('K2', /^K2 /, ['≤', 1, prometheus]),
+  target('K3', /^K3 /, ['≤', 0]),
   target('Q1h', /^Q1h /, ['≤', 1, before], ['≤', 1, vm]),
   // A single connection waits for every sync, and the peers do not sync.
   target('I1', /^I1 .* 1 connection,.*per CPU-second$/, ['≥', 2, prometheus]),

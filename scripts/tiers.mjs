@@ -39,6 +39,7 @@ export const nightlyStages = (seed) => [
     `trial cluster alerts ${seed}`,
     `trial day ${seed} 10`,
     'trial day leaks',
+    `trial day operator ${seed}`,
     'test:lanes',
     `trial cluster long ${seed}`,
     'trial bucket',

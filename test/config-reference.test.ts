@@ -8,6 +8,7 @@ import * as z from 'zod';
 import { entryOf, type FileKey, fileKeys, stagesOf } from '../scripts/config-schema/file-keys.ts';
 import { jsonSchemaText, schemaFile } from '../scripts/config-schema/json-schema.ts';
 import { referenceRows, referenceText } from '../scripts/config-schema/reference.ts';
+import { TimbalaError } from '../src/base/index.ts';
 import { parseLimits } from '../src/limits/index.ts';
 import type { FilesAtHand } from '../src/ports/index.ts';
 import { parseGlobal } from '../src/rules/settings/index.ts';
@@ -23,7 +24,7 @@ function settingsOf(yaml: string) {
     variable: () => undefined,
   };
   const { settings: read, mistake, ignored } = parseNodeFile('timbala.yml', { ...files, checkTls() {} }, true);
-  if (mistake) throw mistake;
+  if (mistake) throw new TimbalaError('CONFIG_FILE', mistake);
   const jobs = read.scraping.jobs.map(({ places: _places, shownJson: _shown, ...job }) =>
     // A flag that may be inherited stays undefined, which counts as false.
     Object.fromEntries(Object.entries(job).filter(([, value]) => value !== undefined && value !== false)),

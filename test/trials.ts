@@ -11,7 +11,7 @@ export interface Trial {
 export const trials: Readonly<Record<string, Trial>> = {
   day: {
     entry: 'day/main.ts',
-    usage: '[long|leaks] [FIRST_SEED [COUNT]] [OPTION…]',
+    usage: '[long|leaks|operator] [FIRST_SEED [COUNT]] [OPTION…]',
     proves:
       'on an ordinary day, a node and a cluster answer and alert as Prometheus does, stay quiet, and leak nothing',
   },

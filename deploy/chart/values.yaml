@@ -47,6 +47,13 @@ scrape:
 alerting:
   # Lets the pods discover Alertmanagers by kubernetes_sd_configs, in all namespaces. It needs serviceAccount.
   clusterRole: false
+# Takes jobs, rules and Alertmanagers from the Prometheus Operator. See docs/operating/prometheus-operator.md.
+prometheusOperator:
+  # The name of a Prometheus object in this namespace. Also set serviceAccount.name to its account.
+  prometheus: ''
+  # As spec.secrets and spec.configMaps of that object. Anyone who can create a monitor can read them.
+  secrets: []
+  configMaps: []
 # Rule files by name, as maps or as text. `rule_files: [/etc/timbala-rules/*]` in config names them all.
 ruleFiles: {}
 # Further options of the nodes, without dashes in front, such as `replica-labels: prometheus_replica`.
@@ -94,7 +101,7 @@ serviceAccount:
   # Empty: the name of the release's objects with create, and otherwise the default account of the namespace.
   name: ''
   annotations: {}
-  # Pods get no token unless this is true, or they get scrape.clusterRole.
+  # Pods get no token unless this is true, or they discover targets or Alertmanagers.
   automountToken:
 
 # annotations, labels, type, nodePort, externalTrafficPolicy, loadBalancerClass and loadBalancerSourceRanges of the Service for clients.

@@ -1,7 +1,7 @@
 // Reads back what a scraper writes, and makes its jobs: for the simulator and for tests.
 import { ConfigFile } from '../../src/documents/yaml/index.ts';
 import { Labels } from '../../src/model/index.ts';
-import type { FilesAtHand } from '../../src/ports/index.ts';
+import type { FilesAtHand, OperatorFiles } from '../../src/ports/index.ts';
 import { type ScrapeJob, scrapingAt } from '../../src/scrape/settings/index.ts';
 import { readLabelPairs } from '../../src/wire/exposition/index.ts';
 import { FieldReader } from '../../src/wire/index.ts';
@@ -37,12 +37,14 @@ export function writtenSamples(request: Uint8Array): WrittenSample[] {
 }
 
 /** `texts`: by their paths. */
-export const filesOf = (texts: Readonly<Record<string, string>> = {}): FilesAtHand => ({
+export const filesOf = (texts: Readonly<Record<string, string>> = {}): FilesAtHand & OperatorFiles => ({
   readText(path) {
     if (texts[path] === undefined) throw new Error(`${path} can't be read`, { cause: { code: 'ENOENT' } });
     return texts[path];
   },
   findFiles: (pattern) => [pattern],
+  readBase64: (path) => btoa(filesOf(texts).readText(path)),
+  realPath: (path) => path,
   variable: () => undefined,
 });
 

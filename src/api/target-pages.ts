@@ -52,6 +52,8 @@ export interface ShownJob extends Record<`${ShownTarget['health']}Count`, number
   readonly droppedCount?: number;
   readonly place?: string;
   readonly problems?: readonly { readonly what: string; readonly remedy: string }[];
+  /** It is no job, but an object of the Prometheus Operator that has an error. */
+  readonly isRejected?: boolean;
 }
 
 /** What has become of a metric in the last scrape of one target. */

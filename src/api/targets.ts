@@ -65,8 +65,9 @@ class Inquiry {
     return [...newest.values()].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, , json]) => json);
   }
 
-  async jobs(): Promise<ShownJob[]> {
-    return (await this.rows({ kind: 'jobs' })).map((json) => JSON.parse(json) as ShownJob);
+  async jobs(withRejected = false): Promise<ShownJob[]> {
+    const all = (await this.rows({ kind: 'jobs' })).map((json) => JSON.parse(json) as ShownJob);
+    return all.filter(({ isRejected }) => withRejected || !isRejected);
   }
 
   async aboutPool(question: Pick<TargetQuestion, 'kind' | 'pool' | 'labels'>): Promise<HttpAnswer> {
@@ -104,7 +105,7 @@ async function targets(inquiry: Inquiry): Promise<HttpAnswer> {
 }
 
 async function jobsWithHealth(inquiry: Inquiry): Promise<HttpAnswer> {
-  const [jobs, healths] = await Promise.all([inquiry.jobs(), inquiry.rows({ kind: 'health' })]);
+  const [jobs, healths] = await Promise.all([inquiry.jobs(true), inquiry.rows({ kind: 'health' })]);
   const byName = new Map(jobs.map((job) => [job.name, job]));
   for (const json of healths) {
     const [name, health] = JSON.parse(json) as [string, ShownTarget['health']];

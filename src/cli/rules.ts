@@ -3,12 +3,12 @@ import { dirname, resolve } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { errorMessage, TimbalaError } from '../base/index.ts';
 import { type DocumentChange, groupOfName, limitsName } from '../documents/index.ts';
-import { compileRegex, defaultTenant } from '../model/index.ts';
+import { compileRegex, defaultTenant, Labels } from '../model/index.ts';
 import { findFiles, operatorFiles, readTextSync, settingChecks } from '../node/index.ts';
 import { changeOf, documentsOfFiles, externalLabelHazards, groupsOfFile, parseRuleFile } from '../rules/index.ts';
 import { storedLabelsOf } from '../rules/settings/index.ts';
 import { runUnitTests } from '../rules/unit/index.ts';
-import { loadNodeFile, type NodeFile } from '../server/index.ts';
+import { loadGenerated, loadNodeFile, type NodeFile } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
 import { changeDocuments } from './change-documents.ts';
 import type { ConfirmPorts } from './confirm.ts';
@@ -48,12 +48,23 @@ function tellHazards({ rules: { ruleFiles = [] }, scraping }: NodeFile['settings
   );
   const hazards = externalLabelHazards(
     placed.map(({ rule }) => rule),
-    storedLabelsOf(scraping.externalLabels, []),
+    storedLabelsOf(new Labels(scraping.externalLabels), []),
   );
   for (const { path, group, rule } of placed.filter((each) => hazards.has(each.rule))) {
     const place = `${path}, group ${JSON.stringify(group)}, rule ${JSON.stringify(rule.name)}`;
     tell(`External labels can break a rule: ${place}: ${hazards.get(rule)}.\n`);
   }
+}
+
+async function checkGenerated(folder: string, { print, tell }: Ports): Promise<void> {
+  const { GeneratedFolder, generatedParser: parser } = await loadGenerated();
+  const reader = new GeneratedFolder(folder, { parser, files: operatorFiles, checkTls: settingChecks.checkTls });
+  const { mistake, jobs, rules, rejected, hasRemoteWrite } = await reader.read(operatorFiles);
+  if (mistake) throw new TimbalaError('CONFIG_FILE', mistake);
+  print(`${folder}: ${count(jobs.length, 'job')}, ${count(rules?.size ?? 0, 'rule file')}\n`);
+  if (hasRemoteWrite) tell('A setting has no effect: remoteWrite of the Prometheus object.\n');
+  if (rejected.length > 0)
+    throw new TimbalaError('CONFIG_FILE', rejected.map(({ problem }) => problem.what).join('\n'));
 }
 
 async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: Ports): Promise<void> {
@@ -85,6 +96,7 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
   }
   for (const warning of [...warnings, ...scraping.idle]) ports.tell(`A setting has no effect: ${warning}.\n`);
   if (scraping.jobs.length > 0 && scraping.storesExternalLabels) tellHazards(settings, ports);
+  if (settings.operator !== undefined) await checkGenerated(settings.operator, ports);
 }
 
 async function test({ words, options }: RuleCommand, { print, clock }: Ports): Promise<void> {

@@ -13,6 +13,7 @@ import {
   NodeNetwork,
   operatorFiles,
   PinoLog,
+  settingChecks,
   SystemClock,
   SystemRandom,
   waitWhileZero,
@@ -34,6 +35,7 @@ const ports: ThreadPorts = {
   client: new NodeHttpClient(),
   files: operatorFiles,
   hashes: new NodeHashes(),
+  checkTls: settingChecks.checkTls,
 };
 logBugs(ports.log, ports.clock);
 const fail = (error: unknown): void => {

@@ -23,6 +23,7 @@ const allFormats = {
   scraping: 1,
   problems: 1,
   scraped: 1,
+  generated: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

@@ -24,7 +24,7 @@ export type Formats = ReadonlyMap<string, number>;
  * `census`: aggregations of pairs and histograms at their owners; `early`: reads that are sent before the marks are confirmed;
  * `documents`: cluster documents, and reports of rules; `horizons`: retention by selector; `limits`: questions about active series.
  * `tenants`: series of tenants, and fragments of them; `scraping`: notes and reports about targets; `problems`: the question for a
- * member's problems; `scraped`: writes that say that a member has scraped their samples.
+ * member's problems; `scraped`: writes that say that a member has scraped their samples; `generated`: rules of the Prometheus Operator.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -44,6 +44,7 @@ const additions: readonly (readonly string[])[] = [
   ['scraping'],
   ['problems'],
   ['scraped'],
+  ['generated'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

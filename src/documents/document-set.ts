@@ -56,6 +56,10 @@ export class DocumentSet {
     return this.#documents.size === 0;
   }
 
+  get freeBytes(): number {
+    return allBytesMax - bytesOf(this.all);
+  }
+
   /** Equal on two nodes if they have the same documents. */
   get hash(): string {
     return (this.#hash ??= hashText(this.all.map(({ hash }) => hash).join('')));
@@ -105,7 +109,7 @@ export class DocumentSet {
     if (large) throw refuse(`${large.name} has more than ${documentBytesMax / mib} MiB; divide it`);
     const growthOf = (some: readonly ClusterDocument[]): number =>
       bytesOf(some) - bytesOf(some.flatMap(({ name }) => this.get(name) ?? []));
-    const freeBytes = allBytesMax - bytesOf(this.all) - growthOf(changed);
+    const freeBytes = this.freeBytes - growthOf(changed);
     if (growthOf(changed) > 0 && freeBytes < 0)
       throw refuse(`the rules and limits together would have more than ${allBytesMax / mib} MiB; remove some`);
     for (const [tenant, own] of Map.groupBy(changed, ({ name }) => tenantOfName(name) ?? defaultTenant)) {

@@ -8,7 +8,7 @@
 import { hashText } from '../base/index.ts';
 import type { DocumentChange } from './document.ts';
 import type { DocumentSet } from './document-set.ts';
-import { globalName, limitsName, namespacePrefixOf } from './names.ts';
+import { generatedFileOf, globalName, limitsName, namespacePrefixOf } from './names.ts';
 
 /** By section. Undefined: the file does not have the section, and nothing of it is removed. */
 export interface FileDocuments {
@@ -27,7 +27,9 @@ export interface DocumentSpread {
 }
 
 const sections = ['global', 'limits', 'rules'] as const;
-const sectionOf = (name: string): Section => (name === globalName || name === limitsName ? name : 'rules');
+/** The rules of the Prometheus Operator belong to none. */
+const sectionOf = (name: string): Section | undefined =>
+  name === globalName || name === limitsName ? name : generatedFileOf(name) ? undefined : 'rules';
 const hashOf = (documents: readonly DocumentChange[]): string =>
   hashText(JSON.stringify(documents.map(({ name, text }) => `${name} ${text}`).sort()));
 

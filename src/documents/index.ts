@@ -3,6 +3,7 @@ export {
   decodeDocuments,
   type DocumentChange,
   documentBytesMax,
+  documentOf,
   encodeDocuments,
   isNewer,
 } from './document.ts';
@@ -10,6 +11,8 @@ export { demandRoomFor, DocumentSet, writtenNamesIn } from './document-set.ts';
 export { FilePublisher, type FileDocuments, type DocumentSpread } from './file-publisher.ts';
 export { delayComment, escapeUnreadable, groupAsSent, unreadableCharacters, withLabelsInRules } from './group-text.ts';
 export {
+  generatedFileOf,
+  generatedPrefix,
   globalName,
   groupDocumentName,
   groupOfName,

@@ -29,6 +29,15 @@ export function groupOfName(name: string): (GroupPlace & { readonly tenant: stri
 /** What the names of all groups of a namespace begin with. Empty for other documents. */
 export const namespacePrefixOf = (name: string): string => name.slice(0, name.lastIndexOf('/') + 1);
 
+/** The namespace of a rule file of the Prometheus Operator is this, and the file's name. */
+export const generatedPrefix = 'prometheus-operator:';
+
+/** That name. Undefined for all other documents. */
+export function generatedFileOf(name: string): string | undefined {
+  if (!name.startsWith(`rules/${defaultTenant}/${encodeURIComponent(generatedPrefix)}`)) return undefined;
+  return groupOfName(name)?.namespace.slice(generatedPrefix.length).split('/')[0];
+}
+
 /** Also for a name that ends after the namespace. Undefined: the document is not about rules. */
 export const tenantOfName = (name: string): string | undefined => /^rules\/([^/]*)/.exec(name)?.[1];
 

@@ -191,12 +191,12 @@ export class NodeDisk implements Disk {
     }
   }
 
-  open(path: string, mode: 'read' | 'write' | 'create'): DiskFile {
+  open(path: string, mode: 'read' | 'write' | 'create', isPrivate = false): DiskFile {
     if (mode === 'create') this.#holdParent(path);
     return new NodeFile(
       path,
       this.#resolve(path),
-      attempt('open', path, () => fs.openSync(this.#resolve(path), openFlags[mode], 0o640)),
+      attempt('open', path, () => fs.openSync(this.#resolve(path), openFlags[mode], isPrivate ? 0o600 : 0o640)),
     );
   }
 

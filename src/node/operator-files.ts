@@ -1,6 +1,6 @@
 // The files that an operator names, and the environment. A local file is read at once. One on a share is read by a helper process,
 // so that a share that hangs holds up only those who need it.
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { type ErrorCode, errorMessage, hasCode, kib, mib, reportIfBug, secondMs, TimbalaError } from '../base/index.ts';
 import type { OperatorFiles } from '../ports/index.ts';
 import { findFiles, hasWildcard } from './folder.ts';
@@ -48,22 +48,25 @@ function textOf(bytes: Uint8Array, path: string, code: ErrorCode): string {
   throw new TimbalaError(code, `${path} is not text in UTF-8, or in UTF-16 with a byte-order mark; save it as UTF-8`);
 }
 
-/** Blocks the thread for as long as a share hangs, which only a command may do. Throws `code`. */
-export function readTextSync(path: string, code: ErrorCode): string {
-  let bytes: Uint8Array;
+function attempt<Result>(call: (path: string) => Result, path: string, code: ErrorCode): Result {
   try {
-    bytes = readFileSync(path);
+    return call(path);
   } catch (cause) {
     return failing(path, code)(cause);
   }
-  return textOf(bytes, path, code);
 }
+
+const bytesOf = (path: string): Uint8Array => readFileSync(path);
+const base64Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
+
+/** Blocks the thread for as long as a share hangs, which only a command may do. Throws `code`. */
+export const readTextSync = (path: string, code: ErrorCode): string => textOf(attempt(bytesOf, path, code), path, code);
 
 /** File systems round the time of a change, so a second change within this time may not show. */
 const restMs = 3 * secondMs;
 
 /** By path. Watched files are read every second, and seldom change. */
-const rested = new Map<string, { readonly state: string; readonly text: string }>();
+const rested = new Map<string, { readonly state: string; readonly decode: unknown; readonly text: string }>();
 /** Of all that was added since it was last emptied. */
 let restedBytes = 0;
 const restedBytesMax = 8 * mib;
@@ -80,12 +83,18 @@ function stateOf(path: string): string | undefined {
   }
 }
 
-function readLocalText(path: string, code: ErrorCode): string {
+function read(path: string, code: ErrorCode, decode: typeof textOf): string | Promise<string> {
+  const share = shareOf(path);
+  if (share !== undefined)
+    return callOnShare<Uint8Array>(share, 'readFile', path).then(
+      (bytes) => decode(bytes, path, code),
+      failing(path, code),
+    );
   const [state, known] = [stateOf(path), rested.get(path)];
-  if (known && known.state === state) return known.text;
-  const text = readTextSync(path, code);
+  if (known && known.state === state && known.decode === decode) return known.text;
+  const text = decode(attempt(bytesOf, path, code), path, code);
   if (state === undefined) return text;
-  rested.set(path, { state, text });
+  rested.set(path, { state, decode, text });
   restedBytes += text.length + kib;
   if (restedBytes > restedBytesMax) {
     rested.clear();
@@ -95,11 +104,13 @@ function readLocalText(path: string, code: ErrorCode): string {
 }
 
 export const operatorFiles: OperatorFiles = {
-  readText(path, code = 'CONFIG_FILE') {
+  readText: (path, code = 'CONFIG_FILE') => read(path, code, textOf),
+  readBase64: (path) => read(path, 'CONFIG_FILE', base64Of),
+
+  realPath(path) {
     const share = shareOf(path);
-    if (share === undefined) return readLocalText(path, code);
-    const decode = (bytes: Uint8Array): string => textOf(bytes, path, code);
-    return callOnShare<Uint8Array>(share, 'readFile', path).then(decode, failing(path, code));
+    if (share === undefined) return attempt((named) => realpathSync.native(named), path, 'CONFIG_FILE');
+    return callOnShare<string>(share, 'realpath', path).catch(failing(path, 'CONFIG_FILE'));
   },
 
   findFiles(pattern, folder) {

@@ -36,9 +36,9 @@ export interface DiskEntry {
 export interface Disk {
   /**
    * `read` opens an existing file for reading, `write` for reading and writing. `create` creates a file, or throws
-   * DISK_EXISTS.
+   * DISK_EXISTS. `isPrivate`: only its owner may read a new file.
    */
-  open(path: string, mode: 'read' | 'write' | 'create'): DiskFile;
+  open(path: string, mode: 'read' | 'write' | 'create', isPrivate?: boolean): DiskFile;
   exists(path: string): boolean;
   /** The entries of a directory, sorted by name. */
   list(path: string): DiskEntry[];

@@ -34,6 +34,8 @@ export interface ClientProxy {
   readonly url?: string | undefined;
   /** For `url`, in the form of NO_PROXY. Undefined: even requests to this machine take the proxy. */
   readonly exceptions?: string | undefined;
+  /** If true, a user and a password in a variable are not sent. */
+  readonly isAnonymous?: boolean;
   /** Sent to the proxy when it is asked for a connection to a server with HTTPS. */
   readonly connectHeaders?: Readonly<Record<string, string[]>> | undefined;
 }

@@ -6,12 +6,16 @@ export interface OperatorFiles {
   readonly readText: (path: string, code?: ErrorCode) => string | Promise<string>;
   /** The paths are relative to `folder` if the pattern is. A pattern without a wildcard is returned as it is. */
   readonly findFiles: (pattern: string, folder: string) => string[] | Promise<string[]>;
+  /** For a file that is no text. */
+  readonly readBase64: (path: string) => string | Promise<string>;
+  /** With all links resolved. Fails like `readText`. */
+  readonly realPath: (path: string) => string | Promise<string>;
   /** Of the environment. */
   readonly variable: (name: string) => string | undefined;
 }
 
 /** For code that can't wait, such as a parser. */
-export interface FilesAtHand extends OperatorFiles {
+export interface FilesAtHand extends Pick<OperatorFiles, 'variable'> {
   readonly readText: (path: string, code?: ErrorCode) => string;
   readonly findFiles: (pattern: string, folder: string) => string[];
 }
@@ -20,7 +24,10 @@ export interface FilesAtHand extends OperatorFiles {
  * Calls `work` until all files that it asks for are at hand, and settles like that last call. Before that, a file that is still being read
  * looks empty. So `work` must have no effect but its result.
  */
-export async function withFiles<Result>(files: OperatorFiles, work: (files: FilesAtHand) => Result): Promise<Result> {
+export async function withFiles<Result>(
+  files: Pick<OperatorFiles, keyof FilesAtHand>,
+  work: (files: FilesAtHand) => Result,
+): Promise<Result> {
   /** Each returns the result, or throws the error. */
   const outcomes = new Map<string, () => unknown>();
   const awaited: Promise<unknown>[] = [];

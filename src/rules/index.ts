@@ -16,5 +16,13 @@ export type * from './ports.ts';
 export { groupReport, lastingFailures, listedAlerts, type ReportTerms } from './report.ts';
 export { notAVector } from './results.ts';
 export { RuleRoom } from './room.ts';
-export { changeOf, documentsOfFiles, groupsOfFile, parseGroup, parseRuleFile, type RuleFileText } from './rule-file.ts';
+export {
+  changeOf,
+  documentsOfFiles,
+  type GroupDefaults,
+  groupsOfFile,
+  parseGroup,
+  parseRuleFile,
+  type RuleFileText,
+} from './rule-file.ts';
 export type { GroupRunner } from './runner.ts';

@@ -1,7 +1,7 @@
 // Runs the groups of a node's documents, and follows their changes.
 import { errorMessage, reportIfBug } from '../base/index.ts';
 import { type DocumentChange, globalName, groupOfName } from '../documents/index.ts';
-import { defaultTenant } from '../model/index.ts';
+import { defaultTenant, Labels } from '../model/index.ts';
 import { type GroupDefinition, type Rule, type RuleGroup, rulesBeyond, withGlobal } from './definitions.ts';
 import type { RulePorts } from './ports.ts';
 import { Removals } from './removals.ts';
@@ -33,7 +33,12 @@ export class RuleManager {
    * `documents`: all that are not removed. If one can't be read, its last readable text stays in force. `addedNames`: of those
    * that are new to the node. After the first call the manager sees that itself.
    */
-  follow(documents: readonly DocumentText[], externalUrl: string, addedNames = new Set<string>()): void {
+  follow(
+    documents: readonly DocumentText[],
+    externalUrl: string,
+    addedNames = new Set<string>(),
+    moreLabels = Labels.empty,
+  ): void {
     const mistakes: string[] = [];
     const attempt = <Result>(tenant: string, read: () => Result): Result | undefined => {
       try {
@@ -50,6 +55,10 @@ export class RuleManager {
     };
     const globalText = documents.find(({ name }) => name === globalName)?.text ?? '';
     this.#global = attempt(defaultTenant, () => parseGlobal(globalText, globalName)) ?? this.#global;
+    const ofDefault = {
+      ...this.#global,
+      externalLabels: Labels.of([...moreLabels.entries(), ...this.#global.externalLabels.entries()]),
+    };
     const groups = new Map<string, RuleGroup>();
     const before = this.#definitions;
     this.#definitions = new Map();
@@ -62,11 +71,16 @@ export class RuleManager {
         : (attempt(tenant, () => ({ text, definition: parseGroup(text, name, namespace, tenant) })) ?? known);
       if (!entry) continue;
       this.#definitions.set(name, entry);
-      groups.set(name, withGlobal(entry.definition, this.#global, externalUrl));
+      groups.set(name, withGlobal(entry.definition, tenant === defaultTenant ? ofDefault : this.#global, externalUrl));
     }
     this.#run(groups, addedNames);
     this.mistakes = mistakes;
     this.#hasBegun = true;
+  }
+
+  /** Of the document `global` alone. */
+  get externalLabels(): Labels {
+    return this.#global.externalLabels;
   }
 
   /** Resolves when nothing more is to be done for the rules that were removed until now. */

@@ -71,6 +71,9 @@ const objectShape = z.looseObject({
   items: list(z.unknown()),
 });
 
+/** For groups that do not follow the document `global`. They become part of each group's own document. */
+export type GroupDefaults = Pick<z.output<typeof groupShape>, 'interval' | 'query_offset'>;
+
 /** Any tenant can send a group, and one that is larger than this could not be stored anyway. */
 const groupAliasBytesMax = 4 * documentBytesMax;
 
@@ -93,6 +96,7 @@ export function parseRuleFile(
   yaml: string,
   path: string,
   namespaceOf: (given: string, group?: string) => string,
+  defaults?: GroupDefaults,
 ): { readonly groups: GroupDefinition[]; readonly namespaces: string[] } {
   const groups = new Map<string, GroupDefinition>();
   const namespaces = new Set<string>();
@@ -108,7 +112,7 @@ export function parseRuleFile(
     for (const [index, given] of content.groups.entries()) {
       if (!given) continue;
       const place = [...start, 'groups', String(index)];
-      const group = groupAt(file, place, namespaceOf(named, String(file.valueAt([...place, 'name']))));
+      const group = groupAt(file, place, namespaceOf(named, String(file.valueAt([...place, 'name']))), defaults);
       if (groups.has(groupDocumentName(group)))
         throw file.mistake(place, 'the file has another group of this name', subjectOf(file, place, []));
       groups.set(groupDocumentName(group), group);
@@ -124,19 +128,21 @@ export interface RuleFileText {
   readonly namespace: string;
   readonly path: string;
   readonly text: string;
+  readonly defaults?: GroupDefaults;
 }
 
 /**
  * The groups of a file of `rule_files`, whose path is their namespace. Several objects in it may have groups of one name, as in
  * Kubernetes. The first keeps the path, so that it keeps its alerts when others are added. The others get their object's name after it.
  */
-export function groupsOfFile({ text: yaml, path, namespace }: RuleFileText): GroupDefinition[] {
+export function groupsOfFile({ text: yaml, path, namespace, defaults }: RuleFileText): GroupDefinition[] {
   const owners = new Map<string, string>();
-  return parseRuleFile(yaml, path, (given, group) => {
+  const namespaceOf = (given: string, group?: string): string => {
     if (group === undefined) return namespace;
     if (!owners.has(group)) owners.set(group, given);
     return owners.get(group) === given ? namespace : `${namespace}/${given}`;
-  }).groups;
+  };
+  return parseRuleFile(yaml, path, namespaceOf, defaults).groups;
 }
 
 /** The error has a line for each file with a mistake. */
@@ -178,13 +184,19 @@ const sorted = (pairs: TextPairs): TextPairs => [...new Map(pairs)].sort(([a], [
 
 type Refuse = (what: string, ...within: string[]) => never;
 
-function groupAt(file: ConfigFile, at: readonly string[], namespace: string): GroupDefinition {
+function groupAt(
+  file: ConfigFile,
+  at: readonly string[],
+  namespace: string,
+  defaults?: GroupDefaults,
+): GroupDefinition {
   const given = file.parseLaxly(groupShape, at, (names) => subjectOf(file, at, names.slice(at.length)));
   const refuse: Refuse = (what, ...within) => {
     throw file.mistake([...at, ...within], what, subjectOf(file, at, within));
   };
   if (given.name === '') refuse('it needs a name');
-  const queryOffsetMs = given.query_offset ?? given.evaluation_delay;
+  given.interval ||= defaults?.interval ?? 0;
+  const queryOffsetMs = given.query_offset ?? given.evaluation_delay ?? defaults?.query_offset;
   if ((given.evaluation_delay ?? queryOffsetMs) !== queryOffsetMs)
     refuse('it is another name for query_offset, which has a different value; remove one of them', 'evaluation_delay');
   const equalsCounts = new Map<string, number>();

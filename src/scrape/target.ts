@@ -1,10 +1,11 @@
 // Makes a target of discovered labels, as Prometheus does: the job's defaults, relabeling, checks.
-import { errorMessage, hashText, present, reportIfBug } from '../base/index.ts';
+import { errorMessage, hashText, present, reportIfBug, secondMs } from '../base/index.ts';
 import { defaultTenant, isTenantName, Labels, tenantLabel, tenantNameExpected } from '../model/index.ts';
 import { formatDuration, parseDuration } from '../promql/numbers/index.ts';
 import { type Relabeling, relabelingOfStep } from '../relabel/index.ts';
 import { type ClientPorts, JobClient } from '../targets/client/index.ts';
 import { type FoundGroup, type FoundTarget, LabelDraft } from '../targets/discovery/index.ts';
+import { portsFor } from '../targets/index.ts';
 import type { ScrapePorts } from './contracts.ts';
 import { intervalMsMin, type ScrapeJob } from './settings/index.ts';
 import { parameterPrefix, targetUrlOf } from './target-url.ts';
@@ -66,7 +67,7 @@ export class PreparedJob {
   constructor(settings: ScrapeJob, around: JobSurroundings, ports: ClientPorts & Pick<ScrapePorts, 'hashes'>) {
     this.settings = settings;
     this.around = around;
-    this.client = new JobClient(settings, settings.path, ports, true);
+    this.client = new JobClient(settings, settings.path, portsFor(settings, ports), true);
     this.targetSteps = settings.relabel_configs.map((step) => relabelingOfStep(step, ports.hashes));
     this.metricSteps = settings.metric_relabel_configs.map((step) => relabelingOfStep(step, ports.hashes));
     const ofLines = Object.entries(settings).filter(([key]) => /^(?:metric_|label_|honor_labels)/.test(key));
@@ -111,11 +112,14 @@ export class PreparedJob {
     const { externalLabels, ownHost } = this.around;
     const { url, address, mistake } = targetUrlOf(all, this.settings.params);
     const times = { scrapeInterval: all.get('__scrape_interval__'), scrapeTimeout: all.get('__scrape_timeout__') };
+    const isGenerated = this.settings.generatedIn !== undefined;
+    if (isGenerated && parseDuration(times.scrapeInterval) < secondMs) times.scrapeInterval = '1s';
     const [intervalMs, timeoutMs] = [parseDuration(times.scrapeInterval), parseDuration(times.scrapeTimeout)];
     if (intervalMs < intervalMsMin) throw new Error(`__scrape_interval__ must be at least ${intervalMsMin}ms`);
     if (timeoutMs === 0 || timeoutMs > intervalMs)
       throw new Error('__scrape_timeout__ must be above 0, and at most __scrape_interval__');
     const tenant = all.get(tenantLabel) || defaultTenant;
+    if (isGenerated && tenant !== defaultTenant) throw new Error(`a generated job can't set ${tenantLabel}`);
     if (!isTenantName(tenant)) throw new Error(`${tenantLabel} is ${JSON.stringify(tenant)}; ${tenantNameExpected}`);
     const instance = all.get('instance') || address;
     const isLocal = ownHost !== undefined && loopbackHost.test(instance);

@@ -24,6 +24,8 @@ export type HeapRole =
   | 'otlp'
   | 'rules'
   | 'scrape'
+  | 'config'
+  | 'operator'
   | 'passwords';
 
 export interface MemoryPlan {
@@ -258,6 +260,8 @@ export function planMemory(
       otlp: heap(512, 16),
       rules,
       scrape,
+      config: heap(2048, 8),
+      operator: heap(2048, 8),
       passwords: heap(128, 4),
     },
   };

@@ -1,16 +1,17 @@
 // What every worker role gets at its start: start data, channels, and the ports of its own thread.
-import {
-  type AesGcm,
-  type Channel,
-  type Clock,
-  type Disk,
-  type Hashes,
-  type HttpClient,
-  type Log,
-  type Network,
-  type OperatorFiles,
-  type Random,
-  type StreamingClient,
+import type {
+  AesGcm,
+  Channel,
+  Clock,
+  Disk,
+  Hashes,
+  HttpClient,
+  Log,
+  Network,
+  OperatorFiles,
+  Random,
+  SettingChecks,
+  StreamingClient,
 } from '../ports/index.ts';
 import type { MemoryPlan } from './memory-plan.ts';
 import type { KernelModules, Retention, StoragePorts } from '../storage/index.ts';
@@ -25,6 +26,7 @@ export interface ThreadPorts {
   readonly client: HttpClient & StreamingClient;
   readonly files: OperatorFiles;
   readonly hashes: Hashes;
+  readonly checkTls: SettingChecks['checkTls'];
   /** Opens the disk of a data directory. */
   openDisk(directory: string): Disk;
   /** Lowers the priority of the calling thread: queries and compaction must not delay the WAL. */

@@ -4,6 +4,7 @@ import { backupSection } from './backups/section.ts';
 import { bucketSection } from './bucket/section.ts';
 import type { FileSection } from './feature.ts';
 import { limitsSection } from './limits/section.ts';
+import { operatorSection } from './operator/section.ts';
 import { rulesSection } from './rules/section.ts';
 import { scrapeSection } from './scrape/section.ts';
 
@@ -11,6 +12,7 @@ const sections = {
   backup: backupSection,
   bucket: bucketSection,
   limits: limitsSection,
+  operator: operatorSection,
   rules: rulesSection,
   scraping: scrapeSection,
 };

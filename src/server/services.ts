@@ -16,6 +16,7 @@ import {
 import { encodeSelectors, type ReplayReport } from '../storage/index.ts';
 import { BackupService } from './backups/index.ts';
 import { BucketService } from './bucket/index.ts';
+import { OperatorService } from './operator/index.ts';
 import type { BodyQueue } from './write/body-queue.ts';
 import type { ClusterMember } from './cluster/member.ts';
 import type { ClusterStatusPage } from './cluster/status.ts';
@@ -231,12 +232,20 @@ export class NodeServices {
       limits: this.limits,
       scraping: this.scraping,
       rules: this.rules,
+      operator: new OperatorService({
+        ...ofWriters,
+        documents: this.documents,
+        lacksScrapeOption: config.given.scrape === undefined,
+        spawn: () => workers.spawn('operator', { logLevel }),
+        takers: [this.scraping, this.rules],
+      }),
     };
     this.configuration = new NodeConfiguration(ports, {
       path: config.configFile,
       isScraping: config.isScraping,
       declined: config.given.scrape !== undefined && !config.isScraping ? ['scrape_configs'] : [],
       documents: this.documents,
+      spawn: () => workers.spawn('config', { logLevel }),
       readRuleFiles: (files) => this.rules.readFiles(files),
       apply: (settings) => this.#apply(settings),
       followLimits: () => this.limits.retention.follow(),

@@ -1,14 +1,7 @@
 // Reads a configuration file again while the node runs: within two seconds of a change of it, or of a file that it names, and at once on
 // request. A file with a mistake is logged once, and the old configuration stays. One reading ends before the next begins.
 import { errorMessage, reportIfBug, secondMs } from '../base/index.ts';
-import {
-  type Clock,
-  type FilesAtHand,
-  type OperatorFiles,
-  type Timer,
-  untilTickMs,
-  withFiles,
-} from '../ports/index.ts';
+import { type Clock, type OperatorFiles, type Timer, untilTickMs } from '../ports/index.ts';
 
 const lookMs = secondMs;
 
@@ -32,7 +25,7 @@ export interface FileWatch<Config> {
   readonly clock: Clock;
   readonly files: OperatorFiles;
   /** Must have no effect but its result. What it reads is read again at every look, so changes are noticed without parsing. */
-  readonly parse: (files: FilesAtHand) => Config;
+  readonly parse: (files: OperatorFiles) => Promise<Config>;
   /** Whether an error of the taker would come again with the same files. */
   readonly isLasting?: (error: unknown) => boolean;
   /** Called once for each mistake, until the files have been in force again. */
@@ -41,7 +34,7 @@ export interface FileWatch<Config> {
 
 /** Something that `parse` has read, and the result or the error that it has last given. */
 interface Input {
-  readonly read: (files: OperatorFiles) => unknown;
+  readonly read: () => unknown;
   outcome: string;
 }
 
@@ -55,7 +48,8 @@ export const openWatchedFile = <Config>(options: FileWatch<Config>): Promise<Wat
 class Watcher<Config> implements WatchedFile<Config> {
   config!: Config;
   readonly #options: FileWatch<Config>;
-  #inputs: Input[] = [];
+  /** By the call. */
+  readonly #inputs = new Map<string, Input>();
   #take: ConfigTaker<Config> | undefined;
   #pending: { readonly config: Config } | undefined;
   #complaint = '';
@@ -102,30 +96,35 @@ class Watcher<Config> implements WatchedFile<Config> {
   }
 
   #parse(): Promise<Config> {
-    return withFiles(this.#options.files, (files) => {
-      this.#inputs = [];
-      const watched = <Result>(read: (from: OperatorFiles) => Result | Promise<Result>): Result => {
-        try {
-          const result = read(files) as Result;
-          this.#inputs.push({ read, outcome: outcomeOf(result) });
-          return result;
-        } catch (error) {
-          this.#inputs.push({ read, outcome: failureOf(error) });
-          throw error;
-        }
-      };
-      return this.#options.parse({
-        readText: (path, code) => watched((from) => from.readText(path, code)),
-        findFiles: (pattern, folder) => watched((from) => from.findFiles(pattern, folder)),
-        variable: files.variable,
-      });
+    const { files, parse } = this.#options;
+    this.#inputs.clear();
+    return parse({
+      readText: (path, code) => this.#watched(`text ${path}`, () => files.readText(path, code)),
+      readBase64: (path) => this.#watched(`bytes ${path}`, () => files.readBase64(path)),
+      findFiles: (pattern, folder) =>
+        this.#watched(`list ${folder} ${pattern}`, () => files.findFiles(pattern, folder)),
+      realPath: (path) => this.#watched(`link ${path}`, () => files.realPath(path)),
+      variable: files.variable,
     });
   }
 
+  #watched<Result>(call: string, read: () => Result | Promise<Result>): Result | Promise<Result> {
+    const note = (outcome: string): void => void this.#inputs.set(call, { read, outcome });
+    try {
+      const result = read();
+      if (result instanceof Promise) void result.then(outcomeOf, failureOf).then(note);
+      else note(outcomeOf(result));
+      return result;
+    } catch (error) {
+      note(failureOf(error));
+      throw error;
+    }
+  }
+
   async #hasChanged(): Promise<boolean> {
-    const changes = this.#inputs.map(async (input) => {
+    const changes = this.#inputs.values().map(async (input) => {
       const before = input.outcome;
-      input.outcome = await Promise.resolve(this.#options.files).then(input.read).then(outcomeOf, failureOf);
+      input.outcome = await Promise.resolve().then(input.read).then(outcomeOf, failureOf);
       return input.outcome !== before;
     });
     return (await Promise.all(changes)).includes(true);

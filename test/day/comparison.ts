@@ -4,6 +4,7 @@
 // as much as it has moved in Prometheus during the last three intervals, and by 5 % more. Only what the manual names is left out:
 // - the node's own metrics, and the series that hold the state of its rules;
 // - the values that depend on the moment or on the member that scrapes (`unlikeValues`);
+// - the values of the parameters of a URL, which a node masks;
 // - alerts of rules that have left the files, which an Alertmanager ends by itself within minutes.
 import type { TargetsPage } from '../../src/api/index.ts';
 import { errorMessage } from '../../src/base/index.ts';
@@ -21,6 +22,8 @@ const unlikeValues = /^(?:scrape_duration_seconds|scrape_series_added|ALERTS_FOR
 /** Counters, the parts of histograms and summaries, and results of rules. Those of the shop's rules move only if their names say so. */
 const movingValues = /^(?:\w+_(?:total|bucket|sum|count)\{|[\w:]*(?:rate|over_time|ratio|utilisation))/;
 
+type ComparedLoad = Pick<Load, 'hasAlertRule'> & { readonly size: Pick<Load['size'], 'ruleIntervalMs'> };
+
 /** Values by the text of their labels. */
 type Entries = ReadonlyMap<string, string>;
 
@@ -36,11 +39,14 @@ async function seriesOf(server: Server, agoMs = 0): Promise<Entries> {
 async function targetsOf({ url }: Server): Promise<Entries> {
   const { activeTargets } = await dataAt<TargetsPage>(url, 'targets');
   return new Map(
-    activeTargets.map(({ labels, scrapeUrl, health }) => [`${Labels.of(labels)} at ${scrapeUrl}`, health]),
+    activeTargets.map(({ labels, scrapeUrl, health }) => [
+      `${Labels.of(labels)} at ${scrapeUrl.replaceAll(/=[^&]*/g, '=')}`,
+      health,
+    ]),
   );
 }
 
-async function alertsOf({ alertmanager }: Server, load: Load): Promise<Entries> {
+async function alertsOf({ alertmanager }: Server, load: ComparedLoad): Promise<Entries> {
   const firing = (await alertmanager.firing()).filter(
     (labels) => load.hasAlertRule(labels) && labels['job'] !== 'timbala',
   );
@@ -72,7 +78,7 @@ export function differences(
   });
 }
 
-export async function compare(prometheus: Server, nodes: readonly Server[], load: Load): Promise<Finding[]> {
+export async function compare(prometheus: Server, nodes: readonly Server[], load: ComparedLoad): Promise<Finding[]> {
   const look = (server: Server) => Promise.all([seriesOf(server), targetsOf(server), alertsOf(server, load)]);
   const [earlier, [series, targets, alerts], ...seen] = await Promise.all([
     seriesOf(prometheus, movedIntervals * load.size.ruleIntervalMs),

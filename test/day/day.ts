@@ -5,7 +5,7 @@ import { SeededRandom } from '../../src/base/index.ts';
 import type { Ending } from '../scrape/support.ts';
 import { compare } from './comparison.ts';
 import { type DayEvent, deckOf, type Happening, memberEvents, type Scene, worldEvents } from './events.ts';
-import { type Finding, type Findings, keyOf } from './findings.ts';
+import { type Finding, type Findings, settleIntervals } from './findings.ts';
 import { Load, type LoadSize } from './load.ts';
 import type { NameServer } from './network.ts';
 import { QuietWatch } from './quiet.ts';
@@ -24,8 +24,6 @@ export interface Setting {
   readonly patienceMs: number | undefined;
 }
 
-/** A comparison begins so many scrape intervals after the events. Prometheus needs over two of them to mark a target that is gone. */
-const settleIntervals = 4;
 const eventsPerRound = 4;
 
 export interface DayOptions {
@@ -155,23 +153,11 @@ export class Day {
       compare(this.prometheus, nodes, this.load),
       ...watches.map((watch) => watch.complaints()),
     ]);
-    return seen.flat().filter((finding) => this.#findings.isNew(finding));
+    return seen.flat();
   }
 
   async #judge(patienceMs = this.#patienceMs): Promise<void> {
-    const { scrapeIntervalMs } = this.load.size;
-    const endMs = performance.now() + patienceMs;
-    await sleep(settleIntervals * scrapeIntervalMs);
-    let lasting = await this.#look();
-    while (lasting.length > 0 && performance.now() < endMs) {
-      await sleep(scrapeIntervalMs);
-      const before = new Set(lasting.map(keyOf));
-      lasting = (await this.#look()).filter((finding) => before.has(keyOf(finding)));
-    }
-    if (lasting.length === 0) this.#findings.note(`no ${this.#findings.count > 0 ? 'further ' : ''}difference`);
-    this.#findings.add([
-      ...lasting,
-      ...this.#watches.entries().flatMap(([node, watch]) => watch.readLog(!this.#isCalm(node))),
-    ]);
+    await this.#findings.addLasting(() => this.#look(), this.load.size.scrapeIntervalMs, patienceMs);
+    this.#findings.add([...this.#watches].flatMap(([node, watch]) => watch.readLog(!this.#isCalm(node))));
   }
 }

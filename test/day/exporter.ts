@@ -1,7 +1,8 @@
 // A scripted target with an address of its own. Servers scrape it at different moments, so its gauges change only when an event sets a
 // field, and its counters rise evenly.
 import { once } from 'node:events';
-import { createServer, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer as createSecureServer, type ServerOptions } from 'node:https';
 import { secondMs } from '../../src/base/index.ts';
 import { textType } from '../scrape/support.ts';
 
@@ -13,6 +14,11 @@ export type HttpStyle = 'usual' | 'closing' | 'script';
 export interface ExporterOptions {
   readonly name: string;
   readonly style: HttpStyle;
+  /** By default a new one of 127.1.0.0/16. */
+  readonly ip?: string;
+  readonly tls?: ServerOptions | undefined;
+  /** Gets each request first, and returns true if it responds itself. */
+  readonly intercept?: (request: IncomingMessage, response: ServerResponse) => boolean;
   /** Each queue has a gauge and a counter. */
   readonly queuesCount: number;
   /** Further metrics, for the seconds since its start. */
@@ -29,7 +35,7 @@ function nextLoopbackAddress(): string {
 
 export class Exporter {
   readonly name: string;
-  readonly ip = nextLoopbackAddress();
+  readonly ip: string;
   version = 1;
   queuesCount: number;
   /** Alerts fire while it is set. */
@@ -42,6 +48,7 @@ export class Exporter {
 
   constructor(options: ExporterOptions) {
     this.name = options.name;
+    this.ip = options.ip ?? nextLoopbackAddress();
     this.queuesCount = options.queuesCount;
     this.#options = options;
   }
@@ -58,7 +65,9 @@ export class Exporter {
   async start(): Promise<this> {
     this.stop();
     this.#startMs = performance.now();
-    this.#server = createServer({ keepAliveTimeout: 0 }, (_, response) => this.#respond(response));
+    const { tls, intercept } = this.#options;
+    this.#server = tls ? createSecureServer({ ...tls, keepAliveTimeout: 0 }) : createServer({ keepAliveTimeout: 0 });
+    this.#server.on('request', (request, response) => intercept?.(request, response) || this.#respond(response));
     await once(this.#server.listen(exporterPort, this.ip), 'listening');
     return this;
   }

@@ -1,6 +1,7 @@
 // What a day has found. Each finding is kept once, and all of them are written to a file. The output has one line for those of a kind.
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { secondMs } from '../../src/base/index.ts';
 
 export interface Finding {
@@ -12,7 +13,10 @@ export interface Finding {
   readonly detail: string;
 }
 
-export const keyOf = ({ server, kind, subject }: Finding): string => `${server}: ${kind}: ${subject}`;
+/** A comparison begins so many scrape intervals after the events. Prometheus needs over two of them to mark a target that is gone. */
+export const settleIntervals = 4;
+
+const keyOf = ({ server, kind, subject }: Finding): string => `${server}: ${kind}: ${subject}`;
 
 /** Series of one target share a line, and so do the results of rules. */
 function topicOf({ kind, subject }: Finding): string {
@@ -43,6 +47,20 @@ export class Findings {
 
   isNew(finding: Finding): boolean {
     return !this.#known.has(keyOf(finding));
+  }
+
+  /** Adds what every look shows until the patience ends. */
+  async addLasting(look: () => Promise<Finding[]>, intervalMs: number, patienceMs: number): Promise<void> {
+    const endMs = performance.now() + patienceMs;
+    await sleep(settleIntervals * intervalMs);
+    let lasting = (await look()).filter((finding) => this.isNew(finding));
+    while (lasting.length > 0 && performance.now() < endMs) {
+      await sleep(intervalMs);
+      const before = new Set(lasting.map(keyOf));
+      lasting = (await look()).filter((finding) => before.has(keyOf(finding)));
+    }
+    if (lasting.length === 0) this.note(`no ${this.count > 0 ? 'further ' : ''}difference`);
+    this.add(lasting);
   }
 
   add(all: readonly Finding[]): void {

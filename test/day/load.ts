@@ -42,7 +42,7 @@ const alertmanagerHost = `alertmanager${mainZone}`;
 const duration = (ms: number): string => `${ms / secondMs}s`;
 
 /** Results that change without an event have "rate" or "over_time" in their names. */
-function shopRules(intervalMs: number): Map<string, Rule[]> {
+export function shopRules(intervalMs: number): Map<string, Rule[]> {
   const [range, wait] = [`[${duration(10 * intervalMs)}]`, duration(intervalMs)];
   const record = (name: string, expr: string): Rule => ({ record: name, expr });
   const alert = (name: string, expr: string): Rule => ({ alert: name, expr, for: wait, labels: { severity: 'page' } });

@@ -17,6 +17,7 @@ import { Findings } from './findings.ts';
 import { runLeaks } from './leaks.ts';
 import { runLongDay } from './long.ts';
 import { openNetwork } from './network.ts';
+import { runOperatorDay } from './operator.ts';
 import { prometheusProgram } from './servers.ts';
 import { runShortDay } from './short.ts';
 
@@ -24,6 +25,7 @@ const forms: Readonly<Record<string, (setting: Setting) => Promise<void>>> = {
   short: runShortDay,
   long: runLongDay,
   leaks: runLeaks,
+  operator: runOperatorDay,
 };
 
 const { positionals, values } = parseArgs({
@@ -40,7 +42,7 @@ const patienceMs = values.patience === undefined ? undefined : parseDuration(val
 const atOnceCount = Number(values['at-once']);
 if (![firstSeed, seedsCount, atOnceCount].every((number) => Number.isSafeInteger(number) && number > 0))
   throw new Error(
-    'usage: npm run trial -- day [long|leaks] [FIRST_SEED [COUNT]] [OPTION…]; test/day/README.md has the options',
+    'usage: npm run trial -- day [long|leaks|operator] [FIRST_SEED [COUNT]] [OPTION…]; test/day/README.md has the options',
   );
 
 async function runSeed(): Promise<number> {

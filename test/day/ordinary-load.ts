@@ -18,7 +18,7 @@ export const panels = [
 ];
 
 /** One real response. Its gauges stay, and its counters rise as fast as they have since this machine started. */
-async function nodeExporterText(t: Ending): Promise<LoadSize['moreText']> {
+export async function nodeExporterText(t: Ending): Promise<LoadSize['moreText']> {
   const lines = String((await (await startNodeExporter(t))('text/plain')).body).split('\n');
   const upSeconds = uptime();
   const writers = lines.map((line): LoadSize['moreText'] => {

@@ -26,6 +26,7 @@ export class ApiServer {
   /** For Helm and other clients. */
   readonly variables = { KUBECONFIG: join(this.#folder, 'kubeconfig'), KUBECACHEDIR: join(this.#folder, 'cache') };
   #url = '';
+  #agent: Agent | undefined;
   #serverArguments: string[] = [];
 
   /** For `kubernetes_sd_configs`. */
@@ -35,6 +36,11 @@ export class ApiServer {
       authorization: { credentials: this.#token },
       tls_config: { ca_file: this.#certificate },
     };
+  }
+
+  /** Its own, with which a test's server passes for a part of the cluster. */
+  get keyPair() {
+    return { cert: readFileSync(this.#certificate), key: readFileSync(join(this.#folder, 'apiserver.key')) };
   }
 
   /** It then has forgotten the changes before, so a watch from an earlier version has expired. */
@@ -110,6 +116,29 @@ export class ApiServer {
     return path;
   }
 
+  #newAgent(pipelining: number): Agent {
+    return new Agent({ connect: { ca: readFileSync(this.#certificate) }, pipelining });
+  }
+
+  /** For thousands of requests. A test that blocks its thread or restarts the server would find them closed. */
+  keepConnections(): void {
+    this.#agent = this.#newAgent(1);
+  }
+
+  /** A running pod, as its controller and its kubelet would store it. Resolves to its entry for Endpoints. */
+  async addPod(
+    namespace: string,
+    metadata: { readonly name: string; readonly [key: string]: unknown },
+    containers: readonly object[],
+    ip: string,
+  ) {
+    const [path, { name }, nodeName] = [`/api/v1/namespaces/${namespace}/pods`, metadata, 'machine'];
+    await this.ask(path, { metadata, spec: { nodeName, containers } });
+    const status = { podIP: ip, phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };
+    await this.ask(`${path}/${name}/status`, { status }, 'PATCH');
+    return { ip, nodeName, targetRef: { kind: 'Pod', namespace, name } };
+  }
+
   /** Reads `path`, or sends an object there. Rejects with the server's refusal. */
   async ask(path: string, sent?: object, method = 'POST'): Promise<string> {
     const { statusCode, body } = await request(this.#url + path, {
@@ -118,7 +147,7 @@ export class ApiServer {
         authorization: `Bearer ${this.#token}`,
         'content-type': `application/${method === 'PATCH' ? 'merge-patch+' : ''}json`,
       },
-      dispatcher: new Agent({ connect: { ca: readFileSync(this.#certificate) }, pipelining: 0 }),
+      dispatcher: this.#agent ?? this.#newAgent(0),
     });
     const text = await body.text();
     assert.ok(statusCode < 300, text);

@@ -4,12 +4,23 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { objectKinds } from '../../src/targets/discovery/kubernetes/objects.ts';
+import { recorded, withoutRecording } from '../operator/support.ts';
 import { eventually } from '../scrape/support.ts';
 import { lastReleaseVersion, type ReleaseVersion, unpackRelease } from '../support/last-release.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { ApiServer, withoutApiServer } from './api-server.ts';
-import { chartPage, earlierValues, keylessIngress, laterValues, scraping, secured, zones } from './chart-values.ts';
-import { helm, type Manifest, type PodSpec, withoutHelm } from './helm.ts';
+import {
+  chartPage,
+  earlierValues,
+  inStack,
+  keylessIngress,
+  laterValues,
+  scraping,
+  secured,
+  stackName,
+  zones,
+} from './chart-values.ts';
+import { helm, type Manifest, type PodSpec, type VolumeSource, withoutHelm } from './helm.ts';
 
 interface UpgradeOptions {
   readonly chart?: string;
@@ -53,6 +64,10 @@ class Release {
     assert.equal(status, 1);
     assert.match(stderr, reason);
     assert.deepEqual(await specs(), earlier);
+  }
+
+  async add(plural: string, name: string): Promise<void> {
+    await this.#server.ask(`/api/v1/namespaces/${this.#namespace}/${plural}`, { metadata: { name } });
   }
 
   async sets(): Promise<Manifest[]> {
@@ -103,6 +118,40 @@ suite('releases in an API server', { skip: withoutHelm || withoutApiServer }, ()
     await server.close();
     removeDirectory(earlierFolder);
   });
+
+  test(
+    'in kube-prometheus-stack, pods have a token, and mount what the Operator has written',
+    { skip: withoutRecording },
+    async () => {
+      const release = await Release.prepare(server);
+      await release.add('serviceaccounts', stackName);
+      assert.match(release.apply(inStack), /WARNING: .* has no Secret prometheus-k-/);
+      const written = [...recorded('names.txt').matchAll(/^(\w+)\/(.*):/gm)];
+      for (const [, plural = '', name = ''] of written) await release.add(plural, name);
+      const prometheusOperator = { prometheus: stackName, secrets: ['etcd.client'], configMaps: ['targets'] };
+      assert.doesNotMatch(release.apply({ ...inStack, prometheusOperator }), /WARNING/);
+      const {
+        containers: [{ args, volumeMounts }],
+        volumes = [],
+      } = await release.pod();
+      const folderOf = (object: string): string | undefined => {
+        const isIt = ({ secret, configMap }: VolumeSource) =>
+          object === (secret ? `secrets/${secret.name}` : `configmaps/${configMap?.name}`);
+        const volume = volumes.find(({ projected }) => projected?.sources.some(isIt));
+        return volumeMounts.find(({ name }) => name === volume?.name)?.mountPath.replace('/etc/prometheus/', '');
+      };
+      // The others are for Thanos, and for the web server of Prometheus.
+      assert.deepEqual(
+        written.map(([line]) => folderOf(line.slice(0, -1))),
+        ['config', undefined, 'certs', undefined, 'rules'],
+      );
+      for (const object of ['secrets/etcd.client', 'configmaps/targets']) assert.equal(folderOf(object), object);
+      assert.ok(args.includes('--scrape=on') && (await hasToken(release)));
+      assert.equal(await release.may('list', '', 'pods'), false, 'the account of the stack keeps its own permissions');
+      release.apply({ ...inStack, serviceAccount: { create: true } });
+      await eventually(async () => assert.ok(await release.may('list', '', 'pods')));
+    },
+  );
 
   test('pods are admitted at the level restricted, and have no token', async () => {
     const release = await Release.prepare(server);

@@ -86,3 +86,6 @@ export const keylessIngress = {
   security: { webConfigFile: 'web.yml' },
   ingress: { host: 'metrics.example' },
 };
+
+export const stackName = 'k-kube-prometheus-stack-prometheus';
+export const inStack = { prometheusOperator: { prometheus: stackName }, serviceAccount: { name: stackName } };

@@ -18,6 +18,7 @@ import {
   chartPage,
   demanded,
   earlierValues,
+  inStack,
   keylessIngress,
   laterValues,
   rules,
@@ -197,9 +198,33 @@ test(
   },
 );
 
+test('the key for the Prometheus Operator is added to any configuration', { skip: withoutHelm }, () => {
+  const timbala = { prometheus_operator: '/etc/prometheus' };
+  const cases = [
+    [undefined, { timbala }],
+    [{ timbala: { limits: { series: 1 } } }, { timbala: { limits: { series: 1 }, ...timbala } }],
+    ['global: {external_labels: {a: on}}', { global: { external_labels: { a: 'on' } }, timbala }],
+    [JSON.stringify({ timbala }), { timbala }],
+  ];
+  for (const [config, expected] of cases) {
+    const texts = manifestsOf(render({ ...inStack, config })).flatMap(({ data }) => data?.['timbala.yml'] ?? []);
+    assert.deepEqual(parse(texts.join('')), expected);
+  }
+});
+
 test('values that would give a broken or an open cluster are refused', { skip: withoutHelm }, () => {
   const refused: [object, RegExp][] = [
     [{ replica: 5 }, /'replica' not allowed/],
+    [{ ...inStack, serviceAccount: {} }, /the default account may not discover/],
+    [{ ...inStack, serviceAccount: { name: 'a', automountToken: false } }, /need the token/],
+    [{ ...inStack, secrets: ['keys'], prometheusOperator: { prometheus: 'a', secrets: ['keys'] } }, /own Secret keys/],
+    [
+      { ...inStack, extraVolumeMounts: [{ name: 'a', mountPath: '/etc/prometheus/' }] },
+      /for the files of the Operator/,
+    ],
+    [{ ...inStack, config: 'timbala: {limits: {series: 1}}' }, /can't add to this text/],
+    [{ ...inStack, config: '{rule_files: []}' }, /can't add to this text/],
+    [{ prometheusOperator: { configMaps: ['a'] } }, /Name it in prometheusOperator.prometheus/],
     [{ replicas: 2 }, /with two nodes, writes stop/],
     [{ zones: ['a', 'b'], replicas: 4 }, /need three zones/],
     [{ ...zones, replicas: 4 }, /a multiple of 3/],

@@ -1,4 +1,5 @@
 // A machine with a whole node: the product's own code from `startNode` down, over a simulated disk, clock, network and bucket.
+import { filesOf } from '../../sim/scrape/written.ts';
 import { errorMessage, gib, SeededRandom, TimbalaError } from '../../src/base/index.ts';
 import { NodeAesGcm, NodeHashes, operatorFiles, settingChecks } from '../../src/node/index.ts';
 import type { HttpClient, Log, StreamingClient } from '../../src/ports/index.ts';
@@ -73,6 +74,7 @@ export class Machine {
       ...shared,
       files: operatorFiles,
       cipher: new NodeAesGcm(),
+      checkTls: settingChecks.checkTls,
       openDisk: () => disk,
       lowerThreadPriority: () => {},
     };
@@ -86,13 +88,13 @@ export class Machine {
         workers: new BlockingWorkers(threadPorts, objects),
         gossipKeys: async () => [],
         files: {
+          ...filesOf(),
           readText(path, code = 'CONFIG_FILE') {
             const text = files.get(path);
             if (text === undefined) throw new TimbalaError(code, `${path} does not exist`);
             return text;
           },
           findFiles: (pattern) => [pattern],
-          variable: () => undefined,
         },
         settingChecks,
         openObjects: objects.open,

@@ -51,6 +51,16 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
     bad: { timbala_config_valid: '0' },
     good: { timbala_config_valid: '1' },
   },
+  TimbalaOperatorObjectRejected: {
+    labels: { kind: 'Probe', object: 'shop/front' },
+    bad: { 'timbala_operator_object_rejected{kind="Probe",object="shop/front"}': '1' },
+    good: { timbala_operator_config_valid: '1' },
+  },
+  TimbalaOperatorConfigInvalid: {
+    labels: { instance },
+    bad: { timbala_operator_config_valid: '0' },
+    good: { timbala_operator_config_valid: '1' },
+  },
   TimbalaConfigSectionEnded: {
     labels: { instance },
     bad: { timbala_config_sections_ended: '1' },

@@ -91,7 +91,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The configuration of {{ $labels.instance }} no longer has its backups, its bucket or its Alertmanagers.
+          summary: The configuration of {{ $labels.instance }} has lost a section, such as its backups or its Alertmanagers.
           runbook_url: docs/operating/alerts.md#timbalaconfigsectionended
 
       - alert: TimbalaRetentionShortened
@@ -435,6 +435,8 @@ groups:
           summary: '{{ $labels.instance }} cannot move data files to its bucket, or remove objects.'
           runbook_url: docs/operating/alerts.md#timbalabucketworkfails
 
+  - name: timbala-scraping
+    rules:
       - alert: TimbalaScrapesLost
         expr: |-
           max by (instance) (
@@ -464,3 +466,21 @@ groups:
         annotations:
           summary: Members have different targets for {{ $labels.scrape_job }}.
           runbook_url: docs/operating/alerts.md#timbalatargetsdiffer
+
+      - alert: TimbalaOperatorObjectRejected
+        expr: max by (kind, object) (timbala_operator_object_rejected)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The {{ $labels.kind }} {{ $labels.object }} has an error, and is not in use.
+          runbook_url: docs/operating/alerts.md#timbalaoperatorobjectrejected
+
+      - alert: TimbalaOperatorConfigInvalid
+        expr: max by (instance) (timbala_operator_config_valid == 0)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The configuration from the Prometheus Operator is missing or broken on {{ $labels.instance }}.
+          runbook_url: docs/operating/alerts.md#timbalaoperatorconfiginvalid

@@ -73,7 +73,8 @@
   {{- end }}
 {{- end }}
 
-{{- if and (.Values.scrape).enabled (not (toJson .Values.config | contains "scrape_config")) }}
+{{- include "timbala.checkOperator" . }}
+{{- if and (.Values.scrape).enabled (not (include "timbala.operator" .)) (not (toJson .Values.config | contains "scrape_config")) }}
   {{- fail "scrape: there is no job. Add scrape_configs to config" }}
 {{- end }}
 {{- if and (include "timbala.hasRole" .) (not (include "timbala.plainFields" . | fromJson).serviceAccountName) }}

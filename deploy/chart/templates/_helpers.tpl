@@ -57,7 +57,8 @@ app.kubernetes.io/name: {{ include "timbala.name" . }}
 {{- end }}
 
 {{- define "timbala.hasScrapeRole" -}}
-{{- if and (.Values.scrape).enabled (ne (toString (.Values.scrape).clusterRole) "false") }}true{{ end }}
+{{- $needsRole := or (.Values.scrape).enabled (and (include "timbala.operator" .) (.Values.serviceAccount).create) }}
+{{- if and $needsRole (ne (toString (.Values.scrape).clusterRole) "false") }}true{{ end }}
 {{- end }}
 
 {{/* Not empty if a browser's log-in is valid at only one of several pods: nodes seal their cookies with the gossip key. */}}
@@ -78,10 +79,10 @@ app.kubernetes.io/name: {{ include "timbala.name" . }}
 {{- end }}
 - --gossip-advertise-addr=$(POD_NAME).{{ include "timbala.name" . }}-nodes:7946
 - {{ include "timbala.retention" . | print "--retention=" | quote }}
-{{- if .Values.config }}
+{{- if include "timbala.config" . }}
 - --config-file=/etc/timbala/timbala.yml
 {{- end }}
-{{- if (.Values.scrape).enabled }}
+{{- if or (.Values.scrape).enabled (include "timbala.operator" .) }}
 - --scrape=on
 {{- end }}
 {{- with .Values.security }}

@@ -92,7 +92,7 @@ imagePullPolicy: {{ . }}
 {{- end }}
 {{- /* A node asks Kubernetes only for targets. But an account that was named for 0.3.0 may be there for its token. */}}
 {{- $token := .Values.serviceAccount | default dict | dig "automountToken" nil }}
-{{- if and (include "timbala.hasRole" .) (not (kindIs "bool" $token)) }}{{ $token = true }}{{ end }}
+{{- if and (or (include "timbala.hasRole" .) (include "timbala.operator" .)) (not (kindIs "bool" $token)) }}{{ $token = true }}{{ end }}
 {{- if or (kindIs "bool" $token) (not (.Values.pod).serviceAccountName) }}
   {{- $_ := $token | default false | set $fields "automountServiceAccountToken" }}
 {{- end }}

@@ -18,6 +18,14 @@ WARNING: the retention {{ .Values.retention }} does not fit into the volume.size
 you have enlarged all claims. The claim of each pod that you add begins with {{ .Values.volume.size }} again.
 {{- end }}
 
+{{- with include "timbala.operator" . }}
+{{- if not (lookup "v1" "Secret" $.Release.Namespace .) }}
+
+WARNING: the namespace {{ $.Release.Namespace }} has no Secret {{ . }}, so the nodes have no jobs and rules from the Operator yet.
+Install this chart in the namespace of the Prometheus object. `kubectl get prometheus -A` shows its name.
+{{- end }}
+{{- end }}
+
 {{- if include "timbala.lacksSessionKey" . }}
 
 WARNING: without security.gossipKeyFile, each pod accepts only its own log-ins, so the web interface fails through the Service or an Ingress.

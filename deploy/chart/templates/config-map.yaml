@@ -4,8 +4,8 @@ kind: ConfigMap
 metadata:
   name: {{ include "timbala.name" . }}
 data:
-  {{- with .Values.config }}
-  timbala.yml: {{ include "timbala.document" . }}
+  {{- with include "timbala.config" . }}
+  timbala.yml: {{ . }}
   {{- end }}
   ask.mjs: |
     {{- .Files.Get "files/ask.mjs" | trim | nindent 4 }}

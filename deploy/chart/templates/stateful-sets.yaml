@@ -4,6 +4,7 @@
 {{- $values := .Values }}
 {{- $security := .Values.security }}
 {{- $plain := include "timbala.plainFields" . | fromJson }}
+{{- $operatorFolders := include "timbala.operatorFolders" . | fromJson }}
 {{- $hasOwnTmp := false }}
 {{- range .Values.extraVolumeMounts }}{{ $hasOwnTmp = or $hasOwnTmp (eq (clean .mountPath) "/tmp") }}{{ end }}
 {{- $zones := .Values.zones | default (list "") }}
@@ -123,6 +124,11 @@ spec:
               mountPath: /etc/timbala-rules
               readOnly: true
             {{- end }}
+            {{- range $folder, $_ := $operatorFolders }}
+            - name: {{ include "timbala.operatorVolume" $folder }}
+              mountPath: /etc/prometheus/{{ $folder }}
+              readOnly: true
+            {{- end }}
             {{- if not $hasOwnTmp }}
             - name: tmp
               mountPath: /tmp
@@ -149,6 +155,12 @@ spec:
         - name: rules
           configMap:
             name: {{ $name }}-rules
+        {{- end }}
+        {{- range $folder, $sources := $operatorFolders }}
+        - name: {{ include "timbala.operatorVolume" $folder }}
+          projected:
+            defaultMode: 288
+            sources: {{ toJson $sources }}
         {{- end }}
         {{- if not $hasOwnTmp }}
         # For commands such as `timbala compare`. On the volume of the samples, what they leave behind would stay.

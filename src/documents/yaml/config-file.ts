@@ -14,7 +14,7 @@ import {
 } from 'yaml';
 import type * as z from 'zod';
 import { type ErrorCode, errorMessage, mib, present, TimbalaError } from '../../base/index.ts';
-import type { FileLines } from '../../model/index.ts';
+import { type FileLines, placeIn } from '../../model/index.ts';
 import { type AliasBudget, resolveAliases } from './aliases.ts';
 import { parseDialect, readingOptions } from './dialect.ts';
 
@@ -45,10 +45,18 @@ export class ConfigFile {
   readonly #code: ErrorCode;
   readonly #lines: LineCounter;
   readonly #document: Document;
+  #givenLines: FileLines | undefined;
 
   /** One for each YAML document of the text; at least one. */
   static each(yaml: string, path: string, code: ErrorCode): [ConfigFile, ...ConfigFile[]] {
     return partsOf(yaml, aliasBytesUsual).map((part) => new ConfigFile(part, path, code)) as [ConfigFile];
+  }
+
+  /** For content that was parsed elsewhere. Its errors name only these lines. */
+  static of(content: unknown, path: string, lines: FileLines['lines'] = {}): ConfigFile {
+    const file = new ConfigFile('', path, 'CONFIG_FILE');
+    file.#givenLines = { path, lines };
+    return Object.assign(file, { content });
   }
 
   /** The text must have only one document. Errors have this code. `aliasBytesMax`: the most that aliases may stand for. */
@@ -92,12 +100,12 @@ export class ConfigFile {
 
   /** An error with the line of the innermost of these entries that is in the file. `subject`: what the error calls the entry. */
   mistake(at: readonly string[], what: string, subject = at.join('.')): TimbalaError {
-    return this.#error(this.#offsetOf(at), subject === '' ? what : `${subject}: ${what}`);
+    return new TimbalaError(this.#code, `${this.placeOf(at)}: ${subject && `${subject}: `}${what}`);
   }
 
   /** The file and that line, as in an error. */
   placeOf(at: readonly string[]): string {
-    return this.#placeAt(this.#offsetOf(at));
+    return this.#givenLines ? placeIn(this.#givenLines, at) : this.#placeAt(this.#offsetOf(at));
   }
 
   /** The lines of these sections and of all entries within them. */

@@ -1,7 +1,7 @@
 // The calls that may never return: those on the files of a share, and the system's resolver. A node runs them in helper processes
 // (helpers.ts), so their arguments and results are plain data, and they keep no state. None may block the helper's
 // own thread, which must notice the end of its parent.
-import { mkdir, open, readdir, readFile, rename, rmdir, stat, unlink } from 'node:fs/promises';
+import { mkdir, open, readdir, readFile, realpath, rename, rmdir, stat, unlink } from 'node:fs/promises';
 import type { ObjectRange } from '../../ports/index.ts';
 import { findFilesAsync } from '../folder.ts';
 
@@ -13,6 +13,7 @@ export const blockingCalls = {
 
   findFiles: findFilesAsync,
   readFile: (path: string): Promise<Uint8Array> => readFile(path),
+  realpath: (path: string) => realpath(path),
   readdir: (path: string) => readdir(path),
   /** Returns the first folder that it has made. */
   mkdir: (path: string) => mkdir(path, { recursive: true }),

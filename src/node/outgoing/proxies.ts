@@ -34,7 +34,10 @@ export function proxyFor(
     throw new TimbalaError(code, `${name} is not ${proxyUrlForm}. For no proxy, add ${url.hostname} to NO_PROXY`);
   }
   const pair = `${unescape(proxy.username)}:${unescape(proxy.password)}`;
-  const logIn = pair === ':' ? {} : { 'proxy-authorization': `Basic ${Buffer.from(pair).toString('base64')}` };
+  const logIn =
+    pair === ':' || (wanted.isAnonymous && wanted.url === undefined)
+      ? {}
+      : { 'proxy-authorization': `Basic ${Buffer.from(pair).toString('base64')}` };
   return { origin: proxy.origin, logIn, connectHeaders: wanted.connectHeaders };
 }
 

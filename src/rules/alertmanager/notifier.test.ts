@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '../../../sim/random.ts';
+import { filesOf } from '../../../sim/scrape/written.ts';
 import { SimWorld } from '../../../sim/world.ts';
 import { ConfigFile } from '../../documents/yaml/index.ts';
 import { Labels } from '../../model/index.ts';
@@ -11,7 +12,7 @@ import type { AlertNotice } from '../contracts.ts';
 import { alertingAt } from '../settings/index.ts';
 import { Notifier } from './notifier.ts';
 
-const files = { readText: (path: string) => `text of ${path}\n`, findFiles: () => [], variable: () => undefined };
+const files = { ...filesOf(), readText: (path: string) => `text of ${path}\n`, findFiles: () => [] };
 const settingsOf = (alerting: object) =>
   alertingAt(new ConfigFile(JSON.stringify({ alerting }), 'p.yml', 'CONFIG_FILE'), 'p.yml', {
     ...files,

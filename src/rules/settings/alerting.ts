@@ -21,6 +21,7 @@ import {
   discoveries,
   type DiscoveriesSettings,
   type FilesAndChecks,
+  type MaybeGenerated,
   type RefuseKeys,
 } from '../../targets/index.ts';
 
@@ -48,7 +49,11 @@ export const alertingSection = section({
 type Given = z.output<typeof alertmanagerShape>;
 
 export interface AlertmanagerSettings
-  extends DiscoveriesSettings, ClientSettings, Pick<Given, 'scheme' | 'relabel_configs' | 'alert_relabel_configs'> {
+  extends
+    DiscoveriesSettings,
+    MaybeGenerated,
+    ClientSettings,
+    Pick<Given, 'scheme' | 'relabel_configs' | 'alert_relabel_configs'> {
   readonly path: string;
   readonly timeoutMs: number;
 }

@@ -1,2 +1,2 @@
 export { inheritedKeys, intervalMsMin, jobShape, protocolTypes } from './job-shape.ts';
-export { scrapeFileKeys, type ScrapeJob, type ScrapeSettings, scrapingAt } from './jobs.ts';
+export { defaultsAt, jobAt, scrapeFileKeys, type ScrapeJob, type ScrapeSettings, scrapingAt } from './jobs.ts';

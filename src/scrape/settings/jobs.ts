@@ -3,7 +3,13 @@
 import * as z from 'zod';
 import { beside, editDistance, errorText, minuteMs, secondMs } from '../../base/index.ts';
 import { anyText, ConfigFile, list, section } from '../../documents/yaml/index.ts';
-import { checkLogIns, type FilesAndChecks, maskedSettings, type RefuseKeys } from '../../targets/index.ts';
+import {
+  checkLogIns,
+  type FilesAndChecks,
+  maskedSettings,
+  type MaybeGenerated,
+  type RefuseKeys,
+} from '../../targets/index.ts';
 import { inheritedKeys, jobShape, protocolNames } from './job-shape.ts';
 
 type Defaults = z.output<z.ZodObject<typeof inheritedKeys>>;
@@ -12,7 +18,7 @@ type GivenJob = z.output<typeof jobShape>;
 type Tolerate = (error: unknown) => void;
 
 /** Plain data with its defaults filled in, which a worker can receive. */
-export interface ScrapeJob extends GivenJob {
+export interface ScrapeJob extends GivenJob, MaybeGenerated {
   /** Of the file that has it. */
   readonly path: string;
   /** The file and the line of the job, of each step, and of each limit. One that is not set has the line of the job. */
@@ -35,11 +41,17 @@ export interface ScrapeSettings {
 const jobLists = { scrape_configs: list(z.unknown()) };
 export const scrapeFileKeys = { scrape_config_files: list(anyText) };
 
-/** `path`: of `file`. Throws CONFIG_FILE. */
-export function scrapingAt(file: ConfigFile, path: string, around: FilesAndChecks): ScrapeSettings {
+/** Throws CONFIG_FILE. */
+export function defaultsAt(file: ConfigFile): Defaults {
   const defaults = file.parseLaxly(z.object(inheritedKeys), ['global']);
   if (defaults.scrape_timeout > (defaults.scrape_interval || minuteMs))
     throw file.mistake(['global', 'scrape_timeout'], 'must not be longer than scrape_interval');
+  return defaults;
+}
+
+/** `path`: of `file`. Throws CONFIG_FILE. */
+export function scrapingAt(file: ConfigFile, path: string, around: FilesAndChecks): ScrapeSettings {
+  const defaults = defaultsAt(file);
   const own = file.parseLaxly(z.object({ ...jobLists, ...scrapeFileKeys }));
   const sources = [{ file, path }];
   for (const found of new Set(
@@ -74,7 +86,8 @@ export function scrapingAt(file: ConfigFile, path: string, around: FilesAndCheck
 const idleAmong = (file: ConfigFile, entries: readonly string[][]): string[] =>
   entries.filter((at) => file.valueAt(at)).map((at) => `${file.placeOf(at)}: ${at.at(-1)}`);
 
-function jobAt(
+/** Throws CONFIG_FILE. */
+export function jobAt(
   file: ConfigFile,
   path: string,
   at: readonly string[],

@@ -1,7 +1,7 @@
 // The web configuration file while the node runs. A new content without any log-in is a mistake: the file may have been
 // cut off, or have come from a template that failed.
 import { TimbalaError } from '../../base/index.ts';
-import type { Clock, Log, OperatorFiles } from '../../ports/index.ts';
+import { type Clock, type Log, type OperatorFiles, withFiles } from '../../ports/index.ts';
 import { beside } from '../../base/index.ts';
 import { openWatchedFile, type WatchedFile } from '../watched-file.ts';
 import { hasLogIn, parseWebConfig, type WebConfig } from './web-config.ts';
@@ -18,10 +18,11 @@ export async function openWebConfig(
   const file = await openWatchedFile({
     clock,
     files,
-    parse: ({ readText }) => {
-      const read = (named: string): string => readText(named, 'WEB_CONFIG');
-      return parseWebConfig(read(path), path, (named) => read(beside(path, named)));
-    },
+    parse: (watched) =>
+      withFiles(watched, ({ readText }) => {
+        const read = (named: string): string => readText(named, 'WEB_CONFIG');
+        return parseWebConfig(read(path), path, (named) => read(beside(path, named)));
+      }),
     onMistake: (fields) => log.error('web-config-not-read', fields),
   });
   let isLogInOn = hasLogIn(file.config);

@@ -11,6 +11,7 @@ import {
   NodeHttpClient,
   NodeNetwork,
   operatorFiles,
+  settingChecks,
   SystemClock,
   SystemRandom,
 } from '../../node/index.ts';
@@ -44,6 +45,7 @@ const portsOf = (log: TestLog): ThreadPorts => ({
   random: new SystemRandom(),
   network: new NodeNetwork(),
   cipher: new NodeAesGcm(),
+  checkTls: settingChecks.checkTls,
   openDisk: () => assert.fail('gossip has no disk'),
   lowerThreadPriority: () => {},
   client: new NodeHttpClient(),

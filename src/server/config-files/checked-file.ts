@@ -1,13 +1,13 @@
 // Checks the file of --config-file as a whole, with its rule files, keys and certificates. `timbala config check`, the start and every
 // reload call this, so they find the same mistakes. It changes nothing, and sends no request.
-import { errorText, reportIfBug, type TimbalaError } from '../../base/index.ts';
+import { errorText, reportIfBug, TimbalaError } from '../../base/index.ts';
 import { type DocumentChange, demandRoomFor, globalName, limitsName } from '../../documents/index.ts';
 import type { FileLines } from '../../model/index.ts';
 import type { SettingChecks } from '../../ports/index.ts';
 import type { RuleFileText } from '../../rules/index.ts';
 import type { FileChecking, Guard } from '../feature.ts';
 import { fileSections, type FileSettings } from '../sections.ts';
-import type { NodeFile } from './node-file.ts';
+import { guardsOf, type NodeFile, sourceOf } from './node-file.ts';
 
 export interface FileChecks {
   readonly settingChecks: SettingChecks;
@@ -41,7 +41,7 @@ export async function checkNodeFile(
   file: NodeFile,
   { settingChecks, readRuleFiles }: FileChecks,
 ): Promise<CheckedFile> {
-  const { source, settings } = file;
+  const [source, { settings, declined, lines }] = [sourceOf(file), file];
   const { ruleFiles, global } = settings.rules;
   const documents = {
     global: documentsOf(globalName, global),
@@ -49,7 +49,7 @@ export async function checkNodeFile(
     rules: ruleFiles?.length ? await readRuleFiles(ruleFiles) : ruleFiles && [],
   };
   const warnings = [...file.warnings];
-  let { mistake } = file;
+  let mistake = file.mistake === undefined ? undefined : new TimbalaError('CONFIG_FILE', file.mistake);
   const attempt = async (at: readonly string[], check: () => unknown): Promise<void> => {
     try {
       await check();
@@ -66,12 +66,5 @@ export async function checkNodeFile(
   };
   for (const [name, { check }] of fileSections) await check(settings[name], checking);
   await attempt(['rule_files'], () => demandRoomFor(Object.values(documents).flatMap((each) => each ?? [])));
-  const guards = guardsOf(settings);
-  const declined = guards.flatMap(({ entry }) => (source.saysNull(entry.split('.')) ? entry : []));
-  // Other members ask for these lines. They need none of a job.
-  const lines = source.linesOf(['timbala', 'global', 'rule_files', 'alerting']);
-  return { settings, guards, declined, documents, mistake, warnings, lines };
+  return { settings, guards: guardsOf(settings), declined, documents, mistake, warnings, lines };
 }
-
-export const guardsOf = (settings: Partial<FileSettings>): Guard[] =>
-  fileSections.flatMap(([name, { guards }]) => guards(settings[name]));

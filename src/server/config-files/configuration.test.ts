@@ -4,6 +4,7 @@ import { posix } from 'node:path';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { SimClock } from '../../../sim/clock.ts';
+import { filesOf } from '../../../sim/scrape/written.ts';
 import { minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
 import { Members } from '../../cluster/members/index.ts';
 import { DocumentSet, groupOfName } from '../../documents/index.ts';
@@ -66,10 +67,11 @@ class Host {
     const findFiles = (pattern: string): string[] =>
       [...files.keys()].filter((path) => posix.matchesGlob(path, posix.normalize(pattern)));
     this.configuration = new NodeConfiguration(
-      { clock, log, files: { readText, findFiles, variable: () => undefined }, settingChecks },
+      { clock, log, files: { ...filesOf(), readText, findFiles }, settingChecks },
       {
         path: text === undefined ? undefined : 'c.yml',
         documents: this.documents,
+        spawn: () => assert.fail('these files are small'),
         readRuleFiles: async (all) => documentsOfFiles(all),
         apply: async (file) => void (this.applied = file),
         followLimits: async () => undefined,

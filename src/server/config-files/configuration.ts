@@ -6,7 +6,15 @@
 import type { Problem } from '../../api/index.ts';
 import { hasCode, secondMs } from '../../base/index.ts';
 import { limitsName } from '../../documents/index.ts';
-import type { Clock, Log, OperatorFiles, SettingChecks } from '../../ports/index.ts';
+import type { ConfigFile } from '../../documents/yaml/index.ts';
+import {
+  type Clock,
+  type Log,
+  type OperatorFiles,
+  type SettingChecks,
+  withFiles,
+  type WorkerHandle,
+} from '../../ports/index.ts';
 import type { DocumentService } from '../documents/document-service.ts';
 import type { FileInForce } from '../feature.ts';
 import { type MetricFamily, single } from '../metrics/registry.ts';
@@ -29,6 +37,8 @@ export interface ConfigurationOptions extends Pick<FileChecks, 'readRuleFiles'> 
   /** Entries that the operator has turned off by an option. */
   readonly declined?: readonly string[];
   readonly documents: DocumentService;
+  /** Starts the role `config`. */
+  spawn(): WorkerHandle;
   /** If it rejects, it must have changed nothing. */
   apply(settings: CheckedFile['settings']): Promise<void>;
   /** Called when `confirmsLimits` may have changed. Resolves when storage follows the limits. Must not reject. */
@@ -49,12 +59,13 @@ const noFile: CheckedFile = {
 };
 const validHelp = '0 while the configuration file or a rule file has a mistake, so that older settings are in force.';
 const endedHelp =
-  'How many of the sections backup, bucket, alerting and scrape_configs have left the configuration file.';
+  'How many sections that protect something, such as backup or alerting, have left the configuration file.';
 
 /** A node without a file does not load this code. */
 export const loadNodeFile = async () => ({
   ...(await import('./node-file.ts')),
   ...(await import('./checked-file.ts')),
+  ...(await import('./parse-large.ts')),
   ...(await import('./shown-file.ts')),
   ...(await import('./vanished-rules.ts')),
 });
@@ -66,7 +77,7 @@ export class NodeConfiguration {
   #watched: WatchedFile<NodeFile> | undefined;
   /** Undefined until the start has applied one. */
   #inForce: CheckedFile | undefined;
-  #file: NodeFile | undefined;
+  #file: (NodeFile & { readonly source: ConfigFile }) | undefined;
   /** When a file was last read without a mistake. Undefined if none was. */
   readMs: number | undefined;
   /** Why the files as they are now are not in force. Empty if they are. */
@@ -84,14 +95,16 @@ export class NodeConfiguration {
   /** Throws CONFIG_FILE and RULES_INVALID. */
   async start(): Promise<void> {
     const { clock, log, files, settingChecks } = this.#ports;
-    const { path, isScraping, followLimits } = this.#options;
+    const { path, isScraping = false, spawn, followLimits } = this.#options;
     if (path === undefined)
       return this.#apply({ ...noFile, guards: this.#sections.knowsAny ? (await loadNodeFile()).guardsOf({}) : [] });
-    const { parseNodeFile } = await loadNodeFile();
+    const { parseNodeFile, parseIfLarge } = await loadNodeFile();
     const watched = await openWatchedFile({
       clock,
       files,
-      parse: (atHand) => parseNodeFile(path, { ...atHand, checkTls: settingChecks.checkTls }, isScraping),
+      parse: async (read) =>
+        (await parseIfLarge(path, isScraping, { files: read, clock, spawn })) ??
+        withFiles(read, (atHand) => parseNodeFile(path, { ...atHand, checkTls: settingChecks.checkTls }, isScraping)),
       isLasting: (error) => hasCode(error, 'RULES_INVALID', 'CONFIG_FILE'),
       onMistake: (fields) => {
         this.#refusal = fields.reason;
@@ -118,7 +131,7 @@ export class NodeConfiguration {
   async #take(file: NodeFile, isAsked: boolean): Promise<'later' | undefined> {
     const { clock, log, settingChecks } = this.#ports;
     const { path, documents, readRuleFiles } = this.#options;
-    const { checkNodeFile, vanishedRules } = await loadNodeFile();
+    const { checkNodeFile, sourceOf, vanishedRules } = await loadNodeFile();
     const isStart = this.#inForce === undefined;
     const vanished = vanishedRules(file.settings.rules, documents.present());
     const nowMs = clock.monotonicMs();
@@ -130,7 +143,7 @@ export class NodeConfiguration {
     const mistake = checked.mistake ?? vanished.mistake;
     if (mistake && !isStart) throw mistake;
     await this.#apply({ ...checked, mistake }, waits || vanished.mistake !== undefined);
-    this.#file = file;
+    this.#file = { ...file, source: sourceOf(file) };
     if (!mistake) this.readMs = clock.nowMs();
     if (mistake) {
       log.error('config-not-read', {

@@ -1,22 +1,27 @@
 // Reads the file of --config-file, and the files that it names. It may be the file of a Prometheus, with a further section `timbala`.
 import * as z from 'zod';
-import { errorText, type TimbalaError } from '../../base/index.ts';
+import { errorText } from '../../base/index.ts';
 import { ConfigFile, section } from '../../documents/yaml/index.ts';
+import type { FileLines } from '../../model/index.ts';
 import type { FilesAndChecks } from '../../targets/index.ts';
-import type { FileReading } from '../feature.ts';
+import type { FileReading, Guard } from '../feature.ts';
 import { fileSections, type FileSettings, keysAt } from '../sections.ts';
 import { misnamedSectionIn, ownSections, unknownKeysIn } from './section-names.ts';
 
+/** Plain data, which a worker can send. */
 export interface NodeFile {
   readonly settings: FileSettings;
   /** The sections that mean nothing to this node. */
   readonly ignored: readonly string[];
   /** One that leaves the rest of the file readable. */
-  readonly mistake: TimbalaError | undefined;
+  readonly mistake: string | undefined;
   /** What has no effect, each with its line. */
   readonly warnings: readonly string[];
-  /** For the lines of further mistakes. */
-  readonly source: ConfigFile;
+  readonly content: unknown;
+  /** For further mistakes, and for other members. They need none of a job. */
+  readonly lines: FileLines;
+  /** The entries of guards that say `null`. */
+  readonly declined: readonly string[];
 }
 
 const anyValues = Object.fromEntries(Object.keys(keysAt('timbala')).map((name) => [name, z.unknown().optional()]));
@@ -24,9 +29,19 @@ const fileSchema = z.looseObject({ timbala: section(anyValues).nullish() }, 'exp
 
 const unread = 'only the first YAML document of the file is read; remove the --- above this section';
 
+export const sourceOf = ({ content, lines: { path, lines } }: NodeFile): ConfigFile =>
+  ConfigFile.of(content, path, lines);
+
+export const guardsOf = (settings: Partial<FileSettings>): Guard[] =>
+  fileSections.flatMap(([name, { guards }]) => guards(settings[name]));
+
 /** Throws CONFIG_FILE, which names the line. */
-export function parseNodeFile(path: string, files: FilesAndChecks, isScraping = false): NodeFile {
-  const [file, ...later] = ConfigFile.each(files.readText(path), path, 'CONFIG_FILE');
+export function parseNodeFile(
+  path: string,
+  files: FilesAndChecks,
+  isScraping = false,
+  [file, ...later] = ConfigFile.each(files.readText(path), path, 'CONFIG_FILE'),
+): NodeFile {
   const parse = <Value>(schema: z.ZodType<Value>, given: unknown, at: readonly string[]): Value => {
     const { success, data, error } = schema.safeParse(given);
     if (success) return data;
@@ -48,18 +63,22 @@ export function parseNodeFile(path: string, files: FilesAndChecks, isScraping = 
     own: (name, schema) => parse(schema, file.valueAt(['timbala', name]), ['timbala', name]),
     ignore: (ignored) => void (known = known.filter((name) => !ignored.includes(name))),
   };
+  const settings = Object.fromEntries(fileSections.map(([name, { read }]) => [name, read(reading)])) as FileSettings;
+  const mistake = file.content
+    ? misnamedSectionIn(file, known)
+    : file.mistake([], 'the file is empty; if it should have no settings, write {} into it');
   return {
-    settings: Object.fromEntries(fileSections.map(([name, { read }]) => [name, read(reading)])) as FileSettings,
+    settings,
     ignored: names.filter((name) => !known.includes(name)),
-    mistake: file.content
-      ? misnamedSectionIn(file, known)
-      : file.mistake([], 'the file is empty; if it should have no settings, write {} into it'),
+    mistake: mistake && errorText(mistake),
     warnings: [
       ...unknownKeysIn(file),
       ...later.flatMap((other) =>
         known.filter((name) => other.valueAt([name]) !== undefined).map((name) => other.mistake([name], unread)),
       ),
     ].map((error) => errorText(error)),
-    source: file,
+    content: file.content,
+    lines: file.linesOf(['timbala', 'global', 'rule_files', 'alerting']),
+    declined: guardsOf(settings).flatMap(({ entry }) => (file.saysNull(entry.split('.')) ? entry : [])),
   };
 }

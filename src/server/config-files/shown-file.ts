@@ -2,12 +2,13 @@
 import { printYaml } from '../../documents/yaml/index.ts';
 import { maskedSettings } from '../../targets/index.ts';
 import { keysAt } from '../sections.ts';
-import type { NodeFile } from './node-file.ts';
+import { type NodeFile, sourceOf } from './node-file.ts';
 
 const entriesOf = (value: unknown): [string, unknown][] => (value instanceof Object ? Object.entries(value) : []);
 
 /** Nobody has checked what an ignored entry holds, so only its name is shown. */
-export function shownFile({ source, ignored }: NodeFile): string {
+export function shownFile(file: NodeFile): string {
+  const [source, { ignored }] = [sourceOf(file), file];
   const { read = [], unread = [] } = Object.groupBy(entriesOf(source.valueAt(['global'])), ([key]) =>
     Object.hasOwn(keysAt('global'), key) ? 'read' : 'unread',
   );

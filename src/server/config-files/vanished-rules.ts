@@ -2,7 +2,7 @@
 // a second loses the state of its alerts.
 import { posix } from 'node:path';
 import { TimbalaError } from '../../base/index.ts';
-import { type ClusterDocument, groupOfName } from '../../documents/index.ts';
+import { type ClusterDocument, generatedFileOf, groupOfName } from '../../documents/index.ts';
 import type { NodeFile } from './node-file.ts';
 
 export interface VanishedRules {
@@ -17,7 +17,11 @@ export function vanishedRules(
   { ruleFiles = [], rulePatterns }: NodeFile['settings']['rules'],
   inForce: readonly ClusterDocument[],
 ): VanishedRules {
-  const before = new Set(inForce.flatMap(({ name, isFromFile }) => (isFromFile && groupOfName(name)?.namespace) || []));
+  const before = new Set(
+    inForce.flatMap(
+      ({ name, isFromFile }) => (isFromFile && !generatedFileOf(name) && groupOfName(name)?.namespace) || [],
+    ),
+  );
   const withoutContent = ruleFiles.filter(
     ({ namespace, text }) => before.has(namespace) && !/^(?!---)[ \t]*[^\s#]|^---[ \t]+[^\s#]/m.test(text),
   );

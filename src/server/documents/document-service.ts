@@ -16,6 +16,7 @@ import {
   encodeDocuments,
   type FileDocuments,
   FilePublisher,
+  generatedFileOf,
   globalName,
   groupOfName,
   limitsName,
@@ -90,7 +91,8 @@ export class DocumentService implements DocumentControl {
     this.#retry?.cancel();
   }
 
-  #spread(change: () => Promise<void>): Promise<void> {
+  /** As in DocumentSpread. */
+  spread(change: () => Promise<void>): Promise<void> {
     return this.#options.others ? this.#options.others().spread(change) : change();
   }
 
@@ -120,7 +122,7 @@ export class DocumentService implements DocumentControl {
     const hasHad = (section: string): boolean => !this.#options.others || this.own.seenFiles(section) !== undefined;
     const counts = (name: string): boolean =>
       name === globalName ? withGlobal && hasHad('global') : name !== limitsName && hasHad('rules');
-    return this.own.present.some(({ name, isFromFile }) => isFromFile && counts(name));
+    return this.own.present.some(({ name, isFromFile }) => isFromFile && counts(name) && !generatedFileOf(name));
   }
 
   async #publish(): Promise<void> {
@@ -130,7 +132,7 @@ export class DocumentService implements DocumentControl {
     const files = this.#files;
     // Newer files must not be overtaken by an attempt with older ones.
     const spread = (change: () => Promise<void>): Promise<void> =>
-      this.#spread(async () => (files === this.#files ? change() : undefined));
+      this.spread(async () => (files === this.#files ? change() : undefined));
     try {
       const before = this.limitsFromFile;
       await this.#publisher.publish(files, { spread });
@@ -179,6 +181,7 @@ export class DocumentService implements DocumentControl {
   }
 
   placeOf(name: string): string | undefined {
+    if (generatedFileOf(name)) return this.own.get(name)?.isFromFile ? 'the Prometheus Operator' : undefined;
     const source = this.sources.of(name);
     return typeof source === 'string' ? undefined : placeIn(source, entryFor(name, source) ?? []);
   }
@@ -207,7 +210,7 @@ export class DocumentService implements DocumentControl {
       return changes;
     };
     if (isTrial) plan();
-    else await this.#spread(() => this.own.change(plan));
+    else await this.spread(() => this.own.change(plan));
     return isTrial && hides.length > 0 ? { ...result, hides } : result;
   }
 
@@ -241,6 +244,7 @@ export class DocumentService implements DocumentControl {
   /** `name`: of a document that came from a file. The user of a tenant does not learn the paths of the node. */
   #remedyForFile(name: string, tenant: string): string {
     if (tenant !== defaultTenant) return 'Ask an operator to change it';
+    if (generatedFileOf(name)) return 'Change its PrometheusRule object';
     const known = this.placeOf(name);
     const place = known ?? 'the configuration file of the member that has set it';
     if (groupOfName(name))
@@ -259,7 +263,7 @@ export class DocumentService implements DocumentControl {
   async restore(saved: Uint8Array): Promise<number> {
     const all = decodeDocuments(saved);
     let addedCount = 0;
-    await this.#spread(async () => {
+    await this.spread(async () => {
       const { added, leftOut } = planRestore(all, this.own.all);
       await this.own.merge(added);
       addedCount = added.filter(({ text }) => text !== '').length;

@@ -34,13 +34,15 @@ export function alertProblems(
       },
     ];
   }
-  const place = file.placeOf(['alerting', 'alertmanagers']);
-  const unfound = (state === 'unneeded' ? [] : delivery.entries).flatMap(({ isEmpty, failure }, index) => {
+  const placeOf = (isGenerated = false, ...at: string[]): string =>
+    isGenerated ? 'spec.alerting of the Prometheus object' : file.placeOf(['alerting', 'alertmanagers', ...at]);
+  const place = [...new Set(delivery.entries.map(({ isGenerated }) => placeOf(isGenerated)))].join(' or ');
+  const unfound = (state === 'unneeded' ? [] : delivery.entries).flatMap(({ isEmpty, failure, isGenerated }, index) => {
     if (!isEmpty && !failure) return [];
     const what = isEmpty
       ? 'An entry of the section alerting leads to no Alertmanager yet, so its alerts wait'
       : 'The discovery of Alertmanagers fails, so alerts go to those that are known';
-    const remedy = `Check the targets, the discovery and relabel_configs in ${file.placeOf(['alerting', 'alertmanagers', `${index}`])}.`;
+    const remedy = `Check the targets, the discovery and relabel_configs in ${placeOf(isGenerated, `${index}`)}.`;
     return { ...common, what: `${what}${failure && isForOperator ? `: ${failure}` : ''}.`, remedy };
   });
   const unsent = delivery.queues.flatMap(({ url, failure }) => {

@@ -17,8 +17,10 @@ export interface RulesState {
   readonly documents: readonly DocumentText[];
   /** Of those that the node has just got. A worker that starts can't tell them from the others. */
   readonly addedNames: readonly string[];
-  readonly alerting: AlertingSettings | undefined;
+  readonly alerting: AlertingSettings;
   readonly externalUrl: string;
+  /** The external labels of the Prometheus Operator, as pairs. */
+  readonly generatedLabels: readonly string[];
   /** Whether this node scrapes, and gives the series its external labels. */
   readonly storesExternalLabels: boolean;
 }
@@ -27,7 +29,7 @@ export interface AlertDelivery {
   /** Whether the tenants that were asked about have any. */
   readonly hasAlertingRules: boolean;
   /** One for each entry of `alertmanagers`. `failure`: of its discovery, or empty. */
-  readonly entries: readonly { readonly isEmpty: boolean; readonly failure: string }[];
+  readonly entries: readonly { readonly isEmpty: boolean; readonly failure: string; readonly isGenerated?: boolean }[];
   /** One for each Alertmanager. `isTried` is false, and there is no failure, if it has lately been sent nothing. */
   readonly queues: readonly (Pick<AlertQueue, 'url' | 'failure'> & { readonly isTried: boolean })[];
 }

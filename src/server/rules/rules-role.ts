@@ -64,10 +64,10 @@ class RulesRole {
   /** Undefined until a report needs them. */
   #warnings: ReportTerms['warnings'];
   readonly #handlers: RulesHandlers = {
-    follow: ({ documents, addedNames, alerting, externalUrl, storesExternalLabels }) => {
+    follow: ({ documents, addedNames, alerting, externalUrl, generatedLabels, storesExternalLabels }) => {
       [this.#storesExternalLabels, this.#warnings] = [storesExternalLabels, undefined];
-      this.#notifier.configure(alerting ?? { path: '', relabeling: [], alertmanagers: [] });
-      this.#manager.follow(this.#fitting(documents), externalUrl, new Set(addedNames));
+      this.#notifier.configure(alerting);
+      this.#manager.follow(this.#fitting(documents), externalUrl, new Set(addedNames), new Labels(generatedLabels));
       this.#room.keepOnly(this.#groups);
     },
     readFiles: documentsOfFiles,
@@ -164,7 +164,11 @@ class RulesRole {
     const recentMs = alerting.reduce((longest, { intervalMs }) => Math.max(longest, 2 * intervalMs), triedMsMin);
     return {
       hasAlertingRules: alerting.some(({ tenant }) => hasTenant(tenants, tenant)),
-      entries: this.#notifier.sets.map(({ queues, failure }) => ({ isEmpty: queues.length === 0, failure })),
+      entries: this.#notifier.sets.map(({ queues, failure, settings }) => ({
+        isEmpty: queues.length === 0,
+        failure,
+        isGenerated: 'generatedIn' in settings,
+      })),
       queues: this.#notifier.queues.map(({ url, failure, triedMs }) => {
         const isTried = this.#clock.monotonicMs() - triedMs < recentMs;
         return { url, isTried, failure: isTried ? failure : undefined };
@@ -177,7 +181,7 @@ class RulesRole {
     const hazardsOf = (groups: readonly RuleGroup[]) =>
       externalLabelHazards(
         groups.flatMap(({ rules }) => rules),
-        storedLabelsOf(groups[0]?.externalLabels ?? Labels.empty, this.#replicaLabels),
+        storedLabelsOf(this.#manager.externalLabels, this.#replicaLabels),
       );
     return new Map(byTenant.values().flatMap(hazardsOf));
   }

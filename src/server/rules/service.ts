@@ -19,6 +19,7 @@ import type { ClusterMember } from '../cluster/member.ts';
 import type { FeatureProblems, ListeningNode, NodeFeature, NodeView } from '../feature.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import { OnDemandWorker, type StartedWorker } from '../on-demand-worker.ts';
+import type { GeneratedSettings } from '../operator/index.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { NodeRoute } from '../route.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
@@ -66,7 +67,8 @@ export class RuleService implements NodeFeature<RuleSettings> {
   readonly #worker: OnDemandWorker<RulesHandlers>;
   readonly #checker: RequestWorker;
   readonly #backfiller: RequestWorker;
-  #alerting: AlertingSettings | undefined;
+  #ownAlerting: AlertingSettings | undefined;
+  #generated: GeneratedSettings | undefined;
   /** Undefined until the node is ready. */
   #externalUrl: string | undefined;
   /** True while the worker has groups or Alertmanagers. */
@@ -140,14 +142,23 @@ export class RuleService implements NodeFeature<RuleSettings> {
   }
 
   apply(settings: RuleSettings | undefined): void {
-    this.#alerting = settings?.alerting;
+    this.#ownAlerting = settings?.alerting;
     this.#follow();
+  }
+
+  addGenerated(generated: GeneratedSettings | undefined): void {
+    this.#generated = generated;
+    this.#follow();
+  }
+
+  get #alerting(): AlertingSettings {
+    const { path = '', relabeling = [], alertmanagers = [] } = this.#ownAlerting ?? {};
+    return { path, relabeling, alertmanagers: [...alertmanagers, ...(this.#generated?.alertmanagers ?? [])] };
   }
 
   get #hasWork(): boolean {
     return (
-      Boolean(this.#alerting?.alertmanagers.length) ||
-      this.#options.documents.present.some(({ name }) => groupOfName(name))
+      this.#alerting.alertmanagers.length > 0 || this.#options.documents.present.some(({ name }) => groupOfName(name))
     );
   }
 
@@ -160,7 +171,11 @@ export class RuleService implements NodeFeature<RuleSettings> {
     this.#knownNames = new Set(documents.map(({ name }) => name));
     if (!hasWork && !this.#isAtWork) return;
     this.#isAtWork = hasWork;
-    const file = { alerting: this.#alerting, storesExternalLabels: this.#options.storesExternalLabels() };
+    const file = {
+      alerting: this.#alerting,
+      generatedLabels: this.#generated?.externalLabels ?? [],
+      storesExternalLabels: this.#options.storesExternalLabels(),
+    };
     this.#worker.peer().notify('follow', { documents, addedNames, externalUrl, ...file });
     if (hasWork) return void this.#worker.hold(this);
     // The series of the last group are ended later. If the worker dies first, they end without a marker.
@@ -214,7 +229,7 @@ export class RuleService implements NodeFeature<RuleSettings> {
     ]);
     const remedy = 'Remove the cause; the log has more. The node tries again by itself.';
     const problems = troubles.map((what): Problem => ({ level: 'warning', what, remedy }));
-    const alerting = alertingStateOf(delivery, file, Boolean(this.#alerting?.alertmanagers.length));
+    const alerting = alertingStateOf(delivery, file, this.#alerting.alertmanagers.length > 0);
     return { problems: [...problems, ...alertProblems(alerting, delivery, file, tenants === 'all')], alerting };
   }
 

@@ -16,8 +16,14 @@ export interface ScrapeStart extends Pick<StorageStart, 'logLevel'> {
 
 /** Calls that the worker serves. */
 export type ScrapeHandlers = {
-  /** `global`: the text of that document, if scraped series get its external labels. Otherwise it is empty. */
-  readonly follow: (state: { readonly jobs: readonly ScrapeJob[]; readonly global: string }) => Promise<void>;
+  /**
+   * `global`: the text of that document, if scraped series get its external labels. Otherwise it is empty. A job that has not changed comes
+   * as its name.
+   */
+  readonly follow: (state: {
+    readonly jobs: readonly (ScrapeJob | string)[];
+    readonly global: string;
+  }) => Promise<void>;
   readonly hear: (message: { readonly from: string; readonly notes: string }) => void;
   /** A TargetReport as JSON. */
   readonly report: (question: TargetQuestion) => Promise<string>;

@@ -1,9 +1,10 @@
 // The scrape worker: discovers targets, scrapes them, and makes bodies of remote write. The main thread stores these like any write.
-import { errorMessage, reportIfBug, RpcPeer } from '../../base/index.ts';
+import { errorMessage, present, reportIfBug, RpcPeer } from '../../base/index.ts';
 import { globalName } from '../../documents/index.ts';
 import { Labels } from '../../model/index.ts';
 import { parseGlobal, storedLabelsOf } from '../../rules/settings/index.ts';
 import { answerQuestion, Scraper } from '../../scrape/index.ts';
+import type { ScrapeJob } from '../../scrape/settings/index.ts';
 import type { RoleContext } from '../role.ts';
 import { scrapeFamilies } from './metrics.ts';
 import { readInPages } from './paged-reads.ts';
@@ -12,6 +13,7 @@ import type { ScrapeHandlers, ScrapeListener, ScrapeStart } from './protocol.ts'
 export async function startScrapeRole({ ports, channel, start }: RoleContext): Promise<void> {
   const { replicaLabels, ...given } = start as ScrapeStart;
   let externalLabels = Labels.empty;
+  let known = new Map<string, ScrapeJob>();
   const handlers: ScrapeHandlers = {
     follow({ jobs, global }) {
       try {
@@ -20,7 +22,9 @@ export async function startScrapeRole({ ports, channel, start }: RoleContext): P
         reportIfBug(error);
         ports.log.error('document-not-read', { reason: errorMessage(error) });
       }
-      return scraper.follow(jobs, externalLabels);
+      const all = jobs.map((job) => (typeof job === 'string' ? present(known.get(job), 'a known job') : job));
+      known = new Map(all.map((job) => [job.job_name, job]));
+      return scraper.follow(all, externalLabels);
     },
     hear: ({ from, notes }) => scraper.hear(from, notes),
     report: async (question) => JSON.stringify(await answerQuestion(scraper, question)),

@@ -13,7 +13,7 @@ import {
 import type { FileSection } from '../feature.ts';
 
 export interface ScrapingSettings extends ScrapeSettings {
-  readonly externalLabels: Labels;
+  readonly externalLabels: Labels['pairs'];
   /** Whether scraped series get them. Otherwise they are added where Prometheus adds them: to alerts, and in /federate. */
   readonly storesExternalLabels: boolean;
 }
@@ -27,7 +27,7 @@ export const scrapeSection: FileSection<ScrapingSettings> = {
     if (!isScraping) ignore(Object.keys(top));
     return {
       ...(isScraping ? scrapingAt(file, path, files) : { jobs: [], idle: [], unusable: [] }),
-      externalLabels: parseGlobal(globalAt(file, files.variable), path).externalLabels,
+      externalLabels: parseGlobal(globalAt(file, files.variable), path).externalLabels.pairs,
       storesExternalLabels: own('store_external_labels', timbala.store_external_labels) ?? true,
     };
   },

@@ -1,6 +1,6 @@
 // The main thread's side of scraping. It gives the scrape worker its jobs, and serves its writes, its queries and its way to the other
 // members. The worker starts with the first job. If it dies, the other members step in, and another one starts.
-import type { Problem, ShownTarget, TargetQuestion, TargetReport } from '../../api/index.ts';
+import type { Problem, ShownJob, ShownTarget, TargetQuestion, TargetReport, TargetRow } from '../../api/index.ts';
 import {
   discardIfLarge,
   errorText,
@@ -13,7 +13,7 @@ import {
 } from '../../base/index.ts';
 import { type Members, struct, text } from '../../cluster/members/index.ts';
 import { type DocumentSet, globalName } from '../../documents/index.ts';
-import { defaultTenant, type Labels, type Tenants } from '../../model/index.ts';
+import { defaultTenant, Labels, type Tenants } from '../../model/index.ts';
 import { type Clock, type Log, waitAtMost, type Workers } from '../../ports/index.ts';
 import type { ScrapeJob } from '../../scrape/settings/index.ts';
 import type { WriteRejection } from '../../storage/index.ts';
@@ -21,6 +21,7 @@ import type { ClusterMember } from '../cluster/member.ts';
 import type { FeatureProblems, ListeningNode, MemberJobs, NodeFeature, NodeView } from '../feature.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import { OnDemandWorker } from '../on-demand-worker.ts';
+import type { GeneratedSettings } from '../operator/index.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { NodeRoute } from '../route.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
@@ -82,6 +83,10 @@ export class ScrapeService implements NodeFeature<ScrapingSettings> {
   readonly #worker: OnDemandWorker<ScrapeHandlers>;
   #peer: RpcPeer<ScrapeHandlers> | undefined;
   #jobs: readonly ScrapeJob[] = [];
+  /** Those that the worker has. */
+  #sentJobs = new Set<ScrapeJob>();
+  #own: ScrapingSettings | undefined;
+  #generated: GeneratedSettings | undefined;
   #storesExternalLabels = true;
   #unusable: readonly string[] = [];
   /** The last two. `atMs` is monotonic. */
@@ -158,11 +163,26 @@ export class ScrapeService implements NodeFeature<ScrapingSettings> {
   }
 
   apply(settings: ScrapingSettings | undefined): void {
-    const { log, queries } = this.#options;
-    const { jobs = [], unusable = [], externalLabels, storesExternalLabels = true } = settings ?? {};
+    this.#own = settings;
+    this.#combine();
+  }
+
+  addGenerated(generated: GeneratedSettings | undefined): void {
+    this.#generated = generated;
+    this.#combine();
+  }
+
+  /** The node's own file wins a clash. */
+  #combine(): void {
+    const { log, queries, isOn } = this.#options;
+    const { jobs: own = [], unusable = [], externalLabels = [], storesExternalLabels = true } = this.#own ?? {};
+    const { jobs: generated = [], externalLabels: generatedLabels = [] } = this.#generated ?? {};
+    const taken = new Set(namesOf(own));
+    const jobs = [...own, ...generated.filter(({ job_name: name }) => isOn && !taken.has(name))];
+    const unstored = [generatedLabels, storesExternalLabels ? [] : externalLabels];
     for (const reason of unusable) if (!this.#unusable.includes(reason)) log.error('job-file-unusable', { reason });
     [this.#unusable, this.#storesExternalLabels] = [unusable, storesExternalLabels];
-    queries.federatedLabels = (!storesExternalLabels && externalLabels?.pairs) || [];
+    queries.federatedLabels = Labels.of(unstored.flatMap((pairs) => new Labels(pairs).entries())).pairs;
     for (const name of new Set(namesOf(jobs)).symmetricDifference(new Set(namesOf(this.#jobs))))
       this.#changedMs.set(name, this.#options.clock.monotonicMs());
     this.#jobs = jobs;
@@ -171,11 +191,14 @@ export class ScrapeService implements NodeFeature<ScrapingSettings> {
 
   #follow(): void {
     if (this.#state !== 'started') return;
+    // Copying hundreds of jobs for the worker would hold up this thread.
+    const jobs = this.#jobs.map((job) => (this.#peer && this.#sentJobs.has(job) ? job.job_name : job));
+    this.#sentJobs = new Set(this.#jobs);
     if (this.#jobs.length === 0) this.#options.limitPresent(Infinity);
     else this.#peer ??= this.#worker.peer();
     const global = (this.#storesExternalLabels && this.#options.documents.get(globalName)?.text) || '';
     // It fails only if the worker dies.
-    if (this.#peer) this.#followed = this.#peer.call('follow', { jobs: this.#jobs, global }).catch(reportIfBug);
+    if (this.#peer) this.#followed = this.#peer.call('follow', { jobs, global }).catch(reportIfBug);
   }
 
   async #report(question: TargetQuestion): Promise<string> {
@@ -193,8 +216,20 @@ export class ScrapeService implements NodeFeature<ScrapingSettings> {
     const missed = reports.some(({ rows }) => rows.length > 0) ? unheard : [];
     return [
       ...reports,
-      { rows: [], warnings: missed.map((node) => `no answer from ${node}; its latest scrapes may be missing`) },
+      {
+        rows: question.kind === 'jobs' && question.isOperator ? this.#rejectedRows() : [],
+        warnings: missed.map((node) => `no answer from ${node}; its latest scrapes may be missing`),
+      },
     ];
+  }
+
+  /** For the top of the page Targets. */
+  #rejectedRows(): TargetRow[] {
+    return (this.#generated?.rejected ?? []).map(({ kind, name, problem }, index) => {
+      const counts = { upCount: 0, downCount: 0, unknownCount: 0 };
+      const shown: ShownJob = { name: `${kind} ${name}`, ...counts, problems: [problem], isRejected: true };
+      return [`\0${index}`, 0, JSON.stringify(shown)];
+    });
   }
 
   async #memberJobs(): Promise<MemberJobs> {
@@ -236,7 +271,7 @@ export class ScrapeService implements NodeFeature<ScrapingSettings> {
       what: `A job can't use one of its files: ${reason}.`,
       remedy: 'Put the file back, or correct it. The job then recovers by itself; other jobs are not affected.',
     }));
-    if (this.#options.isOn && this.#jobs.length === 0) {
+    if (this.#options.isOn && this.#jobs.length === 0 && !this.#generated) {
       const remedy = `Add scrape_configs to ${file.path ?? 'a file, and name it in --config-file'}.`;
       problems.push({ level: 'warning', what: 'This node has --scrape=on, but no job.', remedy });
     }

@@ -34,7 +34,7 @@ export class StateFiles {
     withReserve(this.#disk, () => this.#save(name, bytes));
   }
 
-  #createTemporary(name: string): DiskFile {
+  #createTemporary(name: string, isPrivate = false): DiskFile {
     const disk = this.#disk;
     const directory = this.#directory;
     if (!disk.exists(directory)) {
@@ -44,7 +44,7 @@ export class StateFiles {
     const temporaryPath = `${directory}/${name}.tmp`;
     // A crash or a failed write may have left this file.
     if (disk.exists(temporaryPath)) disk.removeFile(temporaryPath);
-    return disk.open(temporaryPath, 'create');
+    return disk.open(temporaryPath, 'create', isPrivate);
   }
 
   #save(name: string, bytes: Uint8Array): void {
@@ -63,8 +63,8 @@ export class StateFiles {
   }
 
   /** Like `save`, but the content is written on the thread pool, and without the disk's reserve. One call at a time for each name. */
-  async saveAsync(name: string, bytes: Uint8Array): Promise<void> {
-    const file = this.#createTemporary(name);
+  async saveAsync(name: string, bytes: Uint8Array, { isPrivate = false } = {}): Promise<void> {
+    const file = this.#createTemporary(name, isPrivate);
     try {
       await file.writeAsync([encode(bytes)], 0);
       await file.syncAsync();

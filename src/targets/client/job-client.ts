@@ -15,6 +15,8 @@ import { redirectedUrl } from './written-host.ts';
 export interface ClientPorts extends Omit<TokenPorts, 'read'> {
   readonly client: HttpClient & StreamingClient;
   readonly files: OperatorFiles;
+  /** For the jobs of the Prometheus Operator (confined-files.ts). */
+  readonly isConfined?: boolean;
   /** A list of targets may have a quarter of this. */
   readonly memoryBytes: number;
 }
@@ -68,8 +70,8 @@ export class JobClient {
     this.#token = new SharedToken(oauth2, { ...ports, read });
   }
 
-  #settingsOf(given: LogInSettings): Promise<ClientSettings> {
-    return withFiles(this.#ports.files, ({ readText }) =>
+  async #settingsOf(given: LogInSettings): Promise<ClientSettings> {
+    const settings = await withFiles(this.#ports.files, ({ readText }) =>
       clientSettingsOf(
         given,
         (named) => readText(beside(this.#path, named)),
@@ -78,6 +80,8 @@ export class JobClient {
         },
       ),
     );
+    const { proxy } = settings;
+    return proxy && this.#ports.isConfined ? { ...settings, proxy: { ...proxy, isAnonymous: true } } : settings;
   }
 
   /** The listener gets only an answer with the status 200. Throws StatusError for any other. */

@@ -1,5 +1,6 @@
 // The running discoveries of all jobs, or of all Alertmanagers. Equal settings share one, also across a reload, so a changed job keeps
 // its targets.
+import { type MaybeGenerated, portsFor } from '../confined-files.ts';
 import type { DiscoveriesSettings } from '../discovery-keys.ts';
 import { consulSource } from './consul.ts';
 import { KubernetesSource } from './kubernetes/source.ts';
@@ -20,21 +21,21 @@ const sources: { readonly [Name in Kind]: Start<DiscoveriesSettings[Name][number
 
 export class Discoveries {
   readonly #ports: SourcePorts;
-  readonly #watches: ObjectWatches;
+  readonly #watches = new ObjectWatches();
   /** By their settings, and the folder from which their paths count. */
   readonly #running = new Map<string, TargetSource>();
 
   constructor(ports: SourcePorts) {
     this.#ports = ports;
-    this.#watches = new ObjectWatches(ports);
   }
 
   /** Starts those that do not run yet. `path`: of the file that has the settings. */
-  sourcesOf(settings: DiscoveriesSettings, path: string): TargetSource[] {
+  sourcesOf(settings: DiscoveriesSettings & MaybeGenerated, path: string): TargetSource[] {
     const shared = <Name extends Kind>(kind: Name): TargetSource[] =>
       settings[kind].map((given) => {
-        const key = keyOfSettings([given, path.replace(/[^\\/]*$/, '')]);
-        const source = this.#running.get(key) ?? sources[kind](given, path, this.#ports, this.#watches);
+        const key = keyOfSettings([given, path.replace(/[^\\/]*$/, ''), settings.generatedIn]);
+        const source =
+          this.#running.get(key) ?? sources[kind](given, path, portsFor(settings, this.#ports), this.#watches);
         this.#running.set(key, source);
         return source;
       });

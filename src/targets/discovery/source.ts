@@ -1,5 +1,5 @@
 // What all discoveries share. A source that fails keeps its last targets.
-import { errorText, reportIfBug } from '../../base/index.ts';
+import { errorText, reportIfBug, secondMs } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import { type DnsAddress, type Random, sleep, untilTickMs } from '../../ports/index.ts';
 import type { ClientPorts } from '../client/job-client.ts';
@@ -86,7 +86,7 @@ export class PolledSource implements TargetSource {
   /** `name`: for failures. */
   constructor(name: string, everyMs: number, poll: Poll, ports: SourcePorts) {
     this.#memory = ports.memory;
-    void this.#run(name, everyMs, poll, ports);
+    void this.#run(name, ports.isConfined ? Math.max(secondMs, everyMs) : everyMs, poll, ports);
   }
 
   stop(): void {

@@ -78,7 +78,7 @@ export class KubernetesSource implements TargetSource {
         selectors: { labelSelector, fieldSelector },
       };
       return (objectKinds[kind].hasNamespace && named.length > 0 ? named : ['']).map((namespace) =>
-        watches.join({ ...order, namespace }, this.#onChange),
+        watches.join({ ...order, namespace }, ports, this.#onChange),
       );
     });
     this.#watchesByKind = Map.groupBy(this.#watches, ({ order }) => order.kind);

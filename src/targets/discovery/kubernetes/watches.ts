@@ -5,12 +5,12 @@ import * as z from 'zod';
 import { errorText, mib, minuteMs, reportIfBug, secondMs } from '../../../base/index.ts';
 import { sleep, type Timer } from '../../../ports/index.ts';
 import { JobClient, parseJson, StatusError } from '../../client/job-client.ts';
+import { accountFolder } from '../../confined-files.ts';
 import { logInKeys, type LogInSettings } from '../../log-in.ts';
 import { NoDiscoveryMemory, textBytes } from '../memory.ts';
 import { hostAndPort, keyOfSettings, type SourcePorts } from '../source.ts';
 import { HeldObject, objectKey, type ObjectKind, objectKinds } from './objects.ts';
 
-const accountFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
 const watchMs = 5 * minuteMs;
 const pauseMsMax = 20 * secondMs;
 /** Memory seldom becomes free, and each attempt lists much of the cluster. */
@@ -245,16 +245,11 @@ export class ObjectWatch {
 }
 
 export class ObjectWatches {
-  readonly #ports: SourcePorts;
   readonly #running = new Map<string, ObjectWatch>();
 
-  constructor(ports: SourcePorts) {
-    this.#ports = ports;
-  }
-
-  join(order: WatchOrder, listener: () => void): ObjectWatch {
-    const key = keyOfSettings(order);
-    const watch = this.#running.get(key) ?? new ObjectWatch(order, this.#ports);
+  join(order: WatchOrder, ports: SourcePorts, listener: () => void): ObjectWatch {
+    const key = keyOfSettings([order, ports.isConfined]);
+    const watch = this.#running.get(key) ?? new ObjectWatch(order, ports);
     this.#running.set(key, watch);
     watch.listeners.add(listener);
     return watch;

@@ -1,0 +1,8 @@
+// The worker that parses the files of the Prometheus Operator. It ends when they have stopped changing.
+import { RpcPeer } from '../../base/index.ts';
+import type { RoleContext } from '../role.ts';
+import { generatedParser } from './generated-file.ts';
+
+export async function startOperatorRole({ channel }: RoleContext): Promise<void> {
+  void new RpcPeer(channel, generatedParser);
+}

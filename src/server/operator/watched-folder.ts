@@ -1,0 +1,59 @@
+// Follows the folder of the Prometheus Operator while the node runs. The last good generated file is kept in the data directory, so that a
+// start without a usable one still scrapes and alerts. It has passwords, so only its owner can read it, and no snapshot has it.
+import { errorMessage, reportIfBug, secondMs } from '../../base/index.ts';
+import { stateFiles, StateFiles } from '../../storage/index.ts';
+import { OnDemandWorker } from '../on-demand-worker.ts';
+import { openWatchedFile } from '../watched-file.ts';
+import type { GeneratedParser } from './generated-file.ts';
+import { GeneratedFolder, type GeneratedSettings } from './generated-folder.ts';
+import type { OperatorServiceOptions } from './service.ts';
+
+/** Resolves when `take` has had the first settings, to a function that reads them again. */
+export async function watchFolder(
+  path: string,
+  { clock, log, disk, files, settingChecks, spawn }: OperatorServiceOptions,
+  take: (settings: GeneratedSettings) => Promise<void>,
+  signal: AbortSignal,
+): Promise<() => Promise<void>> {
+  const [state, { name }] = [new StateFiles(disk, () => undefined, '.'), stateFiles.generatedConfig];
+  const warn = (error: unknown): void =>
+    reportIfBug(error) ?? log.warn('generated-config-not-kept', { reason: errorMessage(error) });
+  let keptBase64: string | undefined;
+  try {
+    keptBase64 = Buffer.from(state.load(name) ?? []).toString('base64');
+  } catch (error) {
+    reportIfBug(error);
+    log.warn('generated-config-not-kept', { reason: errorMessage(error) });
+  }
+  const start = () => ({ worker: spawn() });
+  const worker = new OnDemandWorker<GeneratedParser>({
+    name: 'worker that parses generated files',
+    clock,
+    idleMsMax: secondMs,
+    start,
+  });
+  const parser: GeneratedParser = {
+    config: (packed) => worker.use((peer) => peer.call('config', packed)),
+    rules: (file) => worker.use((peer) => peer.call('rules', file)),
+  };
+  signal.addEventListener('abort', () => void worker.close());
+  const folder = new GeneratedFolder(path, { parser, files, checkTls: settingChecks.checkTls, keptBase64 });
+  const keepAndTake = async (settings: GeneratedSettings): Promise<void> => {
+    const { base64 } = settings;
+    if (base64 && base64 !== keptBase64 && !signal.aborted)
+      await state
+        .saveAsync(name, Buffer.from(base64, 'base64'), { isPrivate: true })
+        .then(() => (keptBase64 = base64), warn);
+    if (!signal.aborted) await take(settings);
+  };
+  const watched = await openWatchedFile({
+    clock,
+    files,
+    parse: (read) => folder.read(read),
+    onMistake: (fields) => log.error('generated-config-not-read', fields),
+  });
+  await keepAndTake(watched.config);
+  if (!signal.aborted) watched.watch(keepAndTake);
+  signal.addEventListener('abort', () => watched.close());
+  return () => watched.reload();
+}
