@@ -1,6 +1,6 @@
-// `node scripts/bundle.mjs DIRECTORY` bundles src/ and its packages to the JavaScript that a node runs (docs/decisions/0033-a-small-node.md).
-// Every thread keeps the text of all that it loads, so each role is bundled by itself, with only the code that it can reach.
-// Functions and classes keep their names, for stack traces and profiles.
+// `node scripts/bundle.mjs DIRECTORY` bundles src/ and its packages to the JavaScript that a node runs
+// (docs/decisions/0033-a-small-node.md). Every thread keeps the text of all that it loads, so each role is bundled by itself, with only the
+// code that it can reach. Functions and classes keep their names, for stack traces and profiles.
 //
 //   main.js, and what it loads later    src/cli/main.ts
 //   helper.js                           src/node/helpers/helper.ts
@@ -15,7 +15,24 @@ import { root } from './runtime.mjs';
 
 const rolesFile = join(root, 'src', 'server', 'roles.ts');
 
+/**
+ * An `import` of one of Node's modules reads all of its exports, and so loads what Node would load only on demand: with node:http, the
+ * whole of `fetch`. Every thread would pay for that with memory, and with time at its start.
+ */
+const onlyNamedBuiltins = {
+  name: 'only-named-builtins',
+  setup({ onLoad }) {
+    const asConstant = (_, names, module) =>
+      `const ${names.replaceAll(/\btype [\w ]+,?/g, '').replaceAll(' as ', ': ')} = process.getBuiltinModule(${module});`;
+    onLoad({ filter: /\.ts$/ }, ({ path }) => ({
+      loader: 'ts',
+      contents: readFileSync(path, 'utf8').replaceAll(/^import (\w+|\{[^}]*\}) from ('node:[\w/]+');/gm, asConstant),
+    }));
+  },
+};
+
 const common = {
+  plugins: [onlyNamedBuiltins],
   absWorkingDir: root,
   bundle: true,
   splitting: true,
@@ -68,7 +85,7 @@ async function bundle(directory) {
         ...common,
         entryPoints: ['src/cli/worker.ts'],
         outdir: join(directory, role),
-        plugins: [withoutOtherRoles(role)],
+        plugins: [...common.plugins, withoutOtherRoles(role)],
       }),
     ),
   ]);

@@ -8,9 +8,17 @@ type PemTexts = Pick<ClientTls, 'ca' | 'cert' | 'key'>;
 const nodeTls = () => process.getBuiltinModule('node:tls');
 
 /** Each trusted certificate counts by itself, as in Go: an intermediate authority needs no root, and lets in none of its siblings. */
-export function secureContextOf({ ca, cert, key, minVersion, maxVersion }: Partial<ClientTls>): SecureContext {
+export function secureContextOf({
+  ca,
+  cert,
+  key,
+  minVersion,
+  maxVersion,
+  rejectUnauthorized,
+}: Partial<ClientTls>): SecureContext {
   const { createSecureContext, getCACertificates } = nodeTls();
   if (cert !== undefined) checkKeyPair({ ca, cert, key }, "the client's certificate and its key", 'HTTP_TLS');
+  if (rejectUnauthorized === false) return createSecureContext({ ca: [], cert, key, minVersion, maxVersion });
   // `default` has the roots that are built into Node, and NODE_EXTRA_CA_CERTS.
   const trusted = ca === undefined ? new Set([...getCACertificates('default'), ...getCACertificates('system')]) : [ca];
   return createSecureContext({ ca: [...trusted], allowPartialTrustChain: true, cert, key, minVersion, maxVersion });
