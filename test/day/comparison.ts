@@ -17,6 +17,14 @@ import type { Server } from './servers.ts';
 
 const movedIntervals = 3;
 const movingTolerance = 0.05;
+/**
+ * These rules add the rates of a target's old and new series over three or five minutes. New labels give a target other slots, so in any
+ * server between none and two intervals of 15 s are missing between the two.
+ */
+const acrossLabels = {
+  series: /^(?:instance|cluster):node_(?:cpu|network_\w+):(?:rate:sum|sum_rate5m|ratio)\b/,
+  tolerance: 0.2,
+};
 const allSeries = '{__name__=~".+", __name__!~"timbala_.*", job!="timbala", alertname!~"Timbala.*"}';
 const unlikeValues = /^(?:scrape_duration_seconds|scrape_series_added|ALERTS_FOR_STATE)\b/;
 /** Counters, the parts of histograms and summaries, and results of rules. Those of the shop's rules move only if their names say so. */
@@ -59,7 +67,8 @@ export function agreesWith(earlier: Entries): (series: string, ours: string, the
     if (unlikeValues.test(series)) return true;
     if (!movingValues.test(series)) return false;
     const moved = Math.abs(Number(theirs) - Number(earlier.get(series) ?? 0));
-    return Math.abs(Number(ours) - Number(theirs)) <= moved + movingTolerance * Math.abs(Number(theirs));
+    const tolerance = acrossLabels.series.test(series) ? acrossLabels.tolerance : movingTolerance;
+    return Math.abs(Number(ours) - Number(theirs)) <= moved + tolerance * Math.abs(Number(theirs));
   };
 }
 
