@@ -2,6 +2,7 @@
 // each drops nearly all of them. So the labels of a new group are made once for all jobs, and a job keeps nothing of what it drops.
 import { kib, type Steps } from '../base/index.ts';
 import type { DiscoveryMemory, FoundGroup, FoundTarget, TargetSource } from '../targets/discovery/index.ts';
+import { indexOfJobs } from './job-index.ts';
 import { foundOf, type PreparedJob, type ScrapeTarget } from './target.ts';
 
 type GroupList = readonly FoundGroup[];
@@ -119,8 +120,9 @@ export class ScrapePool {
   static *#follow(intakes: readonly Intake[], seen: Set<FoundGroup>, list: GroupList): Steps<void> {
     let membersCount = 0;
     const current = new Set(list);
+    const takersOf = indexOfJobs(intakes, ({ pool }) => pool.job.settings.relabel_configs);
     for (const group of current) {
-      if (!seen.has(group)) yield* ScrapePool.#relabel(intakes, group);
+      if (!seen.has(group)) yield* ScrapePool.#relabel(group, takersOf);
       membersCount += membersCounts.get(group) ?? 0;
     }
     for (const intake of intakes) {
@@ -132,11 +134,11 @@ export class ScrapePool {
     }
   }
 
-  static *#relabel(intakes: readonly Intake[], group: FoundGroup): Steps<void> {
+  static *#relabel(group: FoundGroup, takersOf: (found: FoundTarget) => readonly Intake[]): Steps<void> {
     let index = 0;
     for (const found of group.members()) {
       const origin = { group, index: index++ };
-      for (const { pool, outcomes } of intakes) {
+      for (const { pool, outcomes } of takersOf(found)) {
         const target = pool.job.targetOf(found, origin);
         if (typeof target === 'number') continue;
         const outcome = outcomes.get(group) ?? { targets: [], invalidCount: 0, mistake: '', skippedCount: 0 };

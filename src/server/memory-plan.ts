@@ -261,7 +261,7 @@ export function planMemory(
       rules,
       scrape,
       config: heap(2048, 8),
-      operator: heap(2048, 8),
+      operator: heap(2048, 4),
       passwords: heap(128, 4),
     },
   };

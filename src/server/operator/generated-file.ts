@@ -2,7 +2,16 @@
 // This reads no file, and its arguments and results are plain data, so a node runs it in a worker.
 import { gunzipSync } from 'node:zlib';
 import * as z from 'zod';
-import { beside, errorText, hashText, mib, reportIfBug, TimbalaError, utf8Text } from '../../base/index.ts';
+import {
+  beside,
+  errorText,
+  hashText,
+  mib,
+  remembering,
+  reportIfBug,
+  TimbalaError,
+  utf8Text,
+} from '../../base/index.ts';
 import { demandRoomFor, type DocumentChange } from '../../documents/index.ts';
 import { anyText, ConfigFile, list } from '../../documents/yaml/index.ts';
 import { Labels } from '../../model/index.ts';
@@ -101,6 +110,21 @@ function jobOf(written: unknown, generatedIn: string, global: Parameters<typeof 
   }
 }
 
+/** Jobs repeat most of each other's entries and steps, and parsing YAML is slow. So each of these pieces is parsed once. */
+function contentOfJob(text: string): unknown {
+  const entries = text
+    .replace('-', ' ')
+    .split(/(?<=\n)(?=  \w)/)
+    .map((entry) => {
+      const [heading = '', ...items] = entry.split(/(?<=\n)(?=  - )/);
+      const [, key] = /^ +(\w+):\n$/.exec(heading) ?? [];
+      return key && items.length > 0 ? { [key]: items.flatMap(contentOfPiece) } : contentOfPiece(entry);
+    });
+  return Object.fromEntries(entries.flatMap((entry) => Object.entries(entry ?? {})));
+}
+
+const contentOfPiece = remembering((yaml) => new ConfigFile(yaml, '', 'CONFIG_FILE').content);
+
 /** `jobTexts`: items of `scrape_configs` that were cut out of `yaml`. */
 function generatedOf(
   { folder, path, knownJobs }: PackedFile,
@@ -127,7 +151,7 @@ function generatedOf(
           name: /^[- ] job_name: (.*)/m.exec(text)?.[1] ?? '',
           mistake: `it has more than ${jobLengthMax / mib} MiB; divide it`,
         }
-      : jobOf(new ConfigFile(text, path, 'CONFIG_FILE').valueAt(['0']), folder, global);
+      : jobOf(contentOfJob(text), folder, global);
   for (const text of jobTexts) add(text, () => jobOfText(text));
   for (const written of given.scrape_configs) add(JSON.stringify([written]), () => jobOf(written, folder, global));
   const { ofPod = [], common = [] } = Object.groupBy(given.global.external_labels, ([, value]) =>

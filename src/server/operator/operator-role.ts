@@ -1,4 +1,4 @@
-// The worker that parses the files of the Prometheus Operator. It ends when they have stopped changing.
+// The worker that parses the files of the Prometheus Operator. It ends after each reading.
 import { RpcPeer } from '../../base/index.ts';
 import type { RoleContext } from '../role.ts';
 import { generatedParser } from './generated-file.ts';

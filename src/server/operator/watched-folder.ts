@@ -1,6 +1,6 @@
 // Follows the folder of the Prometheus Operator while the node runs. The last good generated file is kept in the data directory, so that a
 // start without a usable one still scrapes and alerts. It has passwords, so only its owner can read it, and no snapshot has it.
-import { errorMessage, reportIfBug, secondMs } from '../../base/index.ts';
+import { errorMessage, reportIfBug } from '../../base/index.ts';
 import { stateFiles, StateFiles } from '../../storage/index.ts';
 import { OnDemandWorker } from '../on-demand-worker.ts';
 import { openWatchedFile } from '../watched-file.ts';
@@ -29,7 +29,7 @@ export async function watchFolder(
   const worker = new OnDemandWorker<GeneratedParser>({
     name: 'worker that parses generated files',
     clock,
-    idleMsMax: secondMs,
+    idleMsMax: 0,
     start,
   });
   const parser: GeneratedParser = {
@@ -49,7 +49,11 @@ export async function watchFolder(
   const watched = await openWatchedFile({
     clock,
     files,
-    parse: (read) => folder.read(read),
+    parse: (read) =>
+      worker
+        .hold(folder)
+        .read(read)
+        .finally(() => worker.letGo(folder)),
     onMistake: (fields) => log.error('generated-config-not-read', fields),
   });
   await keepAndTake(watched.config);
