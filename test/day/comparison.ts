@@ -19,11 +19,11 @@ const movedIntervals = 3;
 const movingTolerance = 0.05;
 /**
  * These rules add the rates of a target's old and new series over three or five minutes. New labels give a target other slots, so in any
- * server between none and two intervals of 15 s are missing between the two.
+ * server between none and two intervals of 15 s are missing between the two. If members get the labels an interval apart, the two overlap instead.
  */
 const acrossLabels = {
   series: /^(?:instance|cluster):node_(?:cpu|network_\w+):(?:rate:sum|sum_rate5m|ratio)\b/,
-  tolerance: 0.2,
+  tolerance: 1 / 3,
 };
 const allSeries = '{__name__=~".+", __name__!~"timbala_.*", job!="timbala", alertname!~"Timbala.*"}';
 const unlikeValues = /^(?:scrape_duration_seconds|scrape_series_added|ALERTS_FOR_STATE)\b/;
