@@ -19,7 +19,8 @@ const movedIntervals = 3;
 const movingTolerance = 0.05;
 /**
  * These rules add the rates of a target's old and new series over three or five minutes. New labels give a target other slots, so in any
- * server between none and two intervals of 15 s are missing between the two. If members get the labels an interval apart, the two overlap instead.
+ * server between none and two intervals of 15 s are missing between the two. If members get the labels an interval apart, the two
+ * overlap instead.
  */
 const acrossLabels = {
   series: /^(?:instance|cluster):node_(?:cpu|network_\w+):(?:rate:sum|sum_rate5m|ratio)\b/,
