@@ -18,10 +18,14 @@ export interface TargetQuestion {
   /** A selector of targets. */
   readonly match?: string;
   readonly labels?: Readonly<Record<string, string>>;
+  /** Only active targets that match this search, and have this health. Members of 0.4.0 ignore both. */
+  readonly search?: string;
+  readonly health?: string;
   /** The jobs of the node that asks. For these, others tell only what they have scraped. */
   readonly knownPools?: readonly string[];
 }
 
+/** An empty `json` says that the target does not match. It hides the older row of a member at which it still does. */
 export type TargetRow = readonly [key: string, timeMs: number, json: string];
 
 export interface TargetReport {
@@ -31,6 +35,9 @@ export interface TargetReport {
 
 /** Resolves to the reports of all members, with this node's first. */
 export type AskMembers = (question: TargetQuestion) => Promise<readonly TargetReport[]>;
+
+/** The thread that scrapes compares each word with each target. */
+const searchLengthMax = 1000;
 
 class Inquiry {
   readonly parameters: Parameters;
@@ -51,6 +58,13 @@ class Inquiry {
     return this.parameters.get(name);
   }
 
+  search(): string {
+    const text = this.parameters.get('search');
+    if (text.length > searchLengthMax)
+      throw invalidParameter('search', `it has more than ${searchLengthMax} characters`);
+    return text;
+  }
+
   /** In the order of their keys. */
   async rows(question: Omit<TargetQuestion, 'tenants' | 'isOperator'>): Promise<string[]> {
     const newest = new Map<string, TargetRow>();
@@ -62,7 +76,7 @@ class Inquiry {
       for (const warning of warnings) this.#warnings.add(warning);
       for (const row of rows) if (row[1] > (newest.get(row[0])?.[1] ?? -1)) newest.set(row[0], row);
     }
-    return [...newest.values()].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, , json]) => json);
+    return [...newest.values()].sort(([a], [b]) => (a < b ? -1 : 1)).flatMap(([, , json]) => json || []);
   }
 
   async jobs(withRejected = false): Promise<ShownJob[]> {
@@ -80,7 +94,7 @@ class Inquiry {
     if (this.isOperator) return successAnswer(JSON.parse(json));
     throw new ApiError(
       'forbidden',
-      "OPERATOR_NEEDED: the settings of a job need the role admin, without tenants or with '*'",
+      "OPERATOR_NEEDED: only operators can see the configuration of a job; use the admin role, without tenants or with '*'",
     );
   }
 
@@ -92,9 +106,11 @@ class Inquiry {
 
 async function targets(inquiry: Inquiry): Promise<HttpAnswer> {
   const pool = inquiry.parameters.get('scrapePool');
+  const [search, health] = [inquiry.search(), inquiry.parameters.get('health')];
+  if (!['', 'up', 'down', 'unknown'].includes(health)) throw invalidParameter('health', 'expected up, down or unknown');
   const shows = (kind: string): boolean => ['', 'any', kind].includes(inquiry.parameters.get('state').toLowerCase());
   const [active, dropped, jobs] = await Promise.all([
-    shows('active') ? inquiry.rows({ kind: 'active', pool }) : [],
+    shows('active') ? inquiry.rows({ kind: 'active', pool, search, health }) : [],
     shows('dropped') ? inquiry.rows({ kind: 'dropped', pool }) : [],
     shows('dropped') ? inquiry.jobs() : null,
   ]);
@@ -105,7 +121,8 @@ async function targets(inquiry: Inquiry): Promise<HttpAnswer> {
 }
 
 async function jobsWithHealth(inquiry: Inquiry): Promise<HttpAnswer> {
-  const [jobs, healths] = await Promise.all([inquiry.jobs(true), inquiry.rows({ kind: 'health' })]);
+  const search = inquiry.search();
+  const [jobs, healths] = await Promise.all([inquiry.jobs(true), inquiry.rows({ kind: 'health', search })]);
   const byName = new Map(jobs.map((job) => [job.name, job]));
   for (const json of healths) {
     const [name, health] = JSON.parse(json) as [string, ShownTarget['health']];

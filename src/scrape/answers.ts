@@ -31,14 +31,16 @@ export async function answerQuestion(state: Scraper, question: TargetQuestion): 
   let characters = 0;
   for await (const row of rowsOf(state, question)) {
     if ((characters += row[2].length) > charactersMax)
-      return { rows, warnings: ['the list is cut off; ask for one job or one metric'] };
+      return { rows, warnings: ['the list is truncated; narrow it down to one job, one metric or a search'] };
     if (rows.push(row) % rowsPerPause === 0) await sleep(state.context.clock, 0);
   }
   return { rows, warnings: [] };
 }
 
 async function* rowsOf({ pools, runs, context, watch }: Scraper, question: TargetQuestion): AsyncGenerator<TargetRow> {
-  const { kind, tenants, isOperator, match } = question;
+  const { kind, tenants, isOperator, match, search = '' } = question;
+  // Without quotes, braces and commas, labels can be pasted as pages show them.
+  const words = [...new Set(searchable(search).match(/[^\s{},]+/g))];
   const matchers = match ? (await import('../promql/parse/index.ts')).parseSelector(match) : [];
   for (const [name, pool] of [...pools].filter(([each]) => each === (question.pool || each))) {
     const isKnown = question.knownPools?.includes(name) ?? false;
@@ -54,8 +56,10 @@ async function* rowsOf({ pools, runs, context, watch }: Scraper, question: Targe
       const run = runs.get(id);
       if (!run || (isKnown && !run.last && !isLocal) || !matchers.every((matcher) => matcher.matchesLabels(labels)))
         continue;
-      const json = (await aboutTarget(run, context, question)).map((each) => JSON.stringify(each)).join();
-      if (json) yield [`${name}\0${labels.get('instance')}\0${id}`, run.last?.slotMs ?? 0, json];
+      const isWanted = matchesFilters(run, words, question.health);
+      const shown = isWanted ? await aboutTarget(run, context, question) : [];
+      const json = shown.map((each) => JSON.stringify(each)).join();
+      if (json || !isWanted) yield [`${name}\0${labels.get('instance')}\0${id}`, run.last?.slotMs ?? 0, json];
     }
   }
 }
@@ -106,6 +110,17 @@ function* aboutPool(
 const healthOf = (last: LastScrape | undefined): ShownTarget['health'] =>
   last ? (last.failure ? 'down' : 'up') : 'unknown';
 
+const searchable = (text: string): string => text.toLowerCase().replaceAll('"', '');
+
+/** It looks only at what the user is shown, so that a search can't reveal a secret. */
+function matchesFilters({ target, last }: TargetRun, words: readonly string[], health: string | undefined): boolean {
+  if (health && health !== healthOf(last)) return false;
+  if (words.length === 0) return true;
+  const labels = Object.entries(target.labels.toObject()).map((pair) => pair.join('='));
+  const text = searchable([target.job.name, maskedUrl(target.url.href), last?.failure, ...labels].join('\n'));
+  return words.every((word) => text.includes(word));
+}
+
 async function aboutTarget(run: TargetRun, context: RunContext, question: TargetQuestion): Promise<unknown[]> {
   const { target, last } = run;
   const { kind, metric = '' } = question;
@@ -150,7 +165,7 @@ async function fateOf(
   { outbox, stored }: RunContext,
   { metric = '', isOperator }: TargetQuestion,
 ): Promise<Pick<MetricFate, 'fate' | 'reason'>> {
-  if (failure) return { fate: 'failed', reason: `the scrape has failed: ${failure}` };
+  if (failure) return { fate: 'failed', reason: `the scrape failed: ${failure}` };
   const { job, tenant } = target;
   const { keptCount, dropped } = seriesOfMetric(layout, metric);
   const drops = Array.from(
@@ -164,17 +179,17 @@ async function fateOf(
       return { fate: 'renamed', reason: `metric_relabel_configs rename it to ${name}` };
     return drops.length > 0
       ? { fate: 'dropped', reason: drops.join('; ') }
-      : { fate: 'absent', reason: 'not in the answer' };
+      : { fate: 'absent', reason: 'not in the response' };
   }
   if (outbox.failureOf(tenant))
-    return { fate: 'refused', reason: `its samples wait for storage: ${outbox.failureOf(tenant)}` };
+    return { fate: 'refused', reason: `its samples are waiting to be stored: ${outbox.failureOf(tenant)}` };
   // Targets share a write, so its refusals may concern another one.
   const lackedCount = refused ? keptCount - (await stored.countAt(target, metric, refused.slotMs)) : 0;
   if (refused && lackedCount > 0) {
     const example = refused.reasons.find((text) => text.includes(metric)) ?? refused.reasons.join('; ');
     return {
       fate: 'refused',
-      reason: `${lackedCount} of ${keptCount} series refused by storage, like this one: ${example}`,
+      reason: `${lackedCount} of ${keptCount} series refused by storage, for example: ${example}`,
     };
   }
   return { fate: 'stored', reason: [`${keptCount} series stored`, ...drops].join('; ') };

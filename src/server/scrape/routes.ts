@@ -9,7 +9,7 @@ export function scrapeRoutes(askAboutTargets: AskMembers): NodeRoute[] {
   const get = (path: string, text: string, name: keyof typeof handlers, parameters?: string): NodeRoute =>
     route('read', `GET /api/v1/${path}`, text, handlers[name], parameters ? { parameters } : {});
   return withTenancy('own', [
-    get('targets', 'Targets, and how their last scrape went', 'targets', 'state scrapePool'),
+    get('targets', 'Targets, and the result of their last scrape', 'targets', 'state scrapePool search health'),
     get(
       'targets/metadata',
       'Type, help and unit of the metrics of each target',
@@ -21,9 +21,9 @@ export function scrapeRoutes(askAboutTargets: AskMembers): NodeRoute[] {
       ...get('targets/relabel_steps', 'Labels after each step of relabel_configs', 'steps', 'scrapePool labels'),
       methods: ['GET', 'POST'],
     },
-    get('targets/explain', 'What has become of a metric in the last scrapes', 'metric', 'metric scrapePool'),
+    get('targets/explain', 'What happened to a metric in the last scrapes', 'metric', 'metric scrapePool'),
     get('scrape_pools', 'The names of the jobs', 'pools'),
-    get('scrape_pools/config', 'The settings of a job, without secrets', 'config', 'scrapePool'),
-    get('status/jobs', 'The jobs, with their numbers of targets', 'jobs'),
+    get('scrape_pools/config', 'The configuration of a job, without secrets', 'config', 'scrapePool'),
+    get('status/jobs', 'The jobs, with their numbers of targets', 'jobs', 'search'),
   ]);
 }
