@@ -1,5 +1,5 @@
 // Bundles the web interface (ui/) to build/ui if its sources are newer: what browsers load, each file with its gzip beside it,
-// and pages.json, the paths of its pages. Runs from npm's `prepare` and from the launchers, as the kernels' build does.
+// pages.json, the paths of its pages, and the manual. Runs from npm's `prepare` and from the launchers, as the kernels' build does.
 // A node works without the interface, so a missing bundler is told and stops nothing but the making of a package.
 import {
   chmodSync,
@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join, parse, relative, sep } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { licences } from './licences.mjs';
 import { root } from './runtime.mjs';
@@ -24,27 +24,31 @@ const output = join(root, 'build', 'ui');
 /** Browsers of the last two or three years; `light-dark()` in the styles asks for no less. */
 const target = ['chrome123', 'edge123', 'firefox120', 'safari17.5'];
 const hashed = '[name]-[hash]';
+const common = { absWorkingDir: root, bundle: true, minify: true, target, metafile: true, logLevel: 'warning' };
 
 /** Files and folders: a folder is newer when something in it has gone. */
-const sourceEntries = () =>
-  readdirSync(sources, { recursive: true })
+const entriesOf = (folder) =>
+  (existsSync(folder) ? ['', ...readdirSync(folder, { recursive: true })] : [])
     .filter((path) => !path.split(sep).includes('node_modules'))
-    .map((path) => join(sources, path));
+    .map((path) => join(folder, path));
 
 function isStale() {
   const built = join(output, 'index.html');
   if (!existsSync(built)) return true;
   const shared = ['csv-cells.ts', 'series-text.ts'].map((file) => join(root, 'src', 'wire', file));
-  const others = [...shared, fileURLToPath(import.meta.url), join(root, 'package-lock.json')];
+  const scripts = ['build-interface', 'build-manual', 'manual-pages'].map((name) => `scripts/${name}.mjs`);
+  const others = [...scripts, 'package-lock.json', 'CHANGELOG.md'].map((file) => join(root, file));
   const builtMs = statSync(built).mtimeMs;
-  return [sources, ...sourceEntries(), ...others].some((file) => existsSync(file) && statSync(file).mtimeMs > builtMs);
+  const inputs = [...entriesOf(sources), ...entriesOf(join(root, 'docs')), ...shared, ...others];
+  return inputs.some((file) => statSync(file, { throwIfNoEntry: false })?.mtimeMs > builtMs);
 }
 
 const isOfLaterPage = (path) => /^pages.(?!query\W)/.test(path);
 
 /** A sheet of the styles whose paths below ui/ are wanted. Those of the frame come first. */
 function styleSource(isWanted) {
-  const files = sourceEntries().filter((file) => file.endsWith('.css') && isWanted(relative(sources, file)));
+  const sheets = entriesOf(sources).filter((file) => file.endsWith('.css') && basename(file) !== 'manual.css');
+  const files = sheets.filter((file) => isWanted(relative(sources, file)));
   const order = (file) => `${file.includes(`${sep}frame${sep}`) ? 0 : 1}${file}`;
   const paths = files.sort((a, b) => (order(a) < order(b) ? -1 : 1)).map((file) => relative(sources, file));
   const contents = paths.map((path) => `@import ${JSON.stringify(`./${path.replaceAll(sep, '/')}`)};`).join('\n');
@@ -67,7 +71,6 @@ function importedBy({ outputs }, files) {
 }
 
 function bundle(esbuild, directory) {
-  const common = { absWorkingDir: root, bundle: true, minify: true, target, metafile: true, logLevel: 'warning' };
   // It repeats the styles of the parts, which must come after those of pages.
   const later = esbuild.buildSync({ ...common, stdin: styleSource((path) => !path.startsWith('frame')), write: false });
   const script = esbuild.buildSync({
@@ -102,6 +105,15 @@ function bundle(esbuild, directory) {
   writeFileSync(join(directory, 'pages.json'), JSON.stringify([...new Set(pages)].sort()));
 }
 
+/** Returns the names of the files. They share nothing with the other pages, whose first load would be cut into more pieces. */
+function bundleForManual(esbuild, directory) {
+  const entryPoints = ['ui/manual/manual.tsx', 'ui/manual/manual.css'];
+  const outdir = join(directory, 'assets');
+  const { metafile } = esbuild.buildSync({ ...common, entryPoints, outdir, format: 'esm', entryNames: hashed });
+  const [script, style] = entryPoints.map((source) => basename(outputOf(metafile, source)));
+  return { script, style };
+}
+
 function compress(directory) {
   for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue;
@@ -126,12 +138,15 @@ function replaceOutput(directory) {
 /** Where the interface can't be built, stderr says why, and an older one stays. */
 export async function buildInterface() {
   if (!isStale()) return;
-  console.error('Building build/ui/, the web interface, from ui/');
+  console.error('Building build/ui/, the web interface, from ui/ and docs/');
   mkdirSync(join(root, 'build'), { recursive: true });
   const directory = mkdtempSync(join(root, 'build', 'ui-'));
   try {
-    bundle(await import('esbuild'), directory);
+    const esbuild = await import('esbuild');
+    bundle(esbuild, directory);
+    const manualAssets = bundleForManual(esbuild, directory);
     compress(directory);
+    (await import('./build-manual.mjs')).buildManual(directory, manualAssets);
     replaceOutput(directory);
   } catch (error) {
     rmSync(directory, { recursive: true, force: true });

@@ -1,6 +1,7 @@
 // Links in the documents, and mentions of documents in the sources: each file and each `#heading` must exist.
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize, sep } from 'node:path';
+import { anchorOf } from './manual-pages.mjs';
 import { root } from './runtime.mjs';
 
 /** README.md, CHANGELOG.md and the pages below docs/, by paths with slashes. */
@@ -12,13 +13,6 @@ export const documents = () => [
 
 /** The text with empty lines in place of code blocks, so that the numbers of lines stay. */
 export const withoutBlocks = (text) => text.replace(/^```[^]*?^```/gm, (block) => block.replace(/[^\n]/g, ''));
-
-/** As GitHub makes it of the text of a heading. */
-export const anchorOf = (heading) =>
-  heading
-    .toLowerCase()
-    .replace(/[^\p{L}\p{N}_ -]/gu, '')
-    .replaceAll(' ', '-');
 
 /** A second heading of the same text gets `-1`. */
 function anchorsOf(text) {

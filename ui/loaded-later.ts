@@ -1,5 +1,6 @@
 // All that is not needed for the start page: one file, loaded when the first of it is shown. Files of their own would be a few kilobytes
 // each, and would cut what they share with the start page into as many pieces.
+export { default as Alerts } from './pages/alerts/index.tsx';
 export { default as Cardinality } from './pages/cardinality/index.tsx';
 export { default as Cluster } from './pages/cluster/index.tsx';
 export { default as Metrics } from './pages/metrics-explorer/index.tsx';

@@ -14,6 +14,7 @@ export interface Page {
 
 export const pages: readonly Page[] = [
   { path: 'query', title: 'Query', load: () => import('./pages/query/index.tsx') },
+  { path: 'alerts', title: 'Alerts', load: async () => ({ default: (await later()).Alerts }) },
   { path: 'metrics-explorer', title: 'Metrics', load: async () => ({ default: (await later()).Metrics }) },
   { path: 'cardinality', title: 'Cardinality', load: async () => ({ default: (await later()).Cardinality }) },
   { path: 'targets', title: 'Targets', load: async () => ({ default: (await later()).Targets }) },

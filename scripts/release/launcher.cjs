@@ -50,7 +50,7 @@ function unpack(folder) {
     const content = Buffer.from(getRawAsset(key));
     if (fs.existsSync(file) && fs.readFileSync(file).equals(content)) continue;
     fs.mkdirSync(dirname(file), { recursive: true });
-    // Not beside the file: a node that starts at this moment reads whole folders.
+    // Not beside the file: a node that starts at this moment lists whole folders.
     const unfinished = join(folder, `unfinished-${randomUUID()}`);
     try {
       fs.writeFileSync(unfinished, content);
@@ -72,7 +72,7 @@ function unpackedProgram() {
       reasons.push(error.message);
     }
   }
-  const remedy = 'Set XDG_CACHE_HOME to a folder that only this user can write';
+  const remedy = 'Set XDG_CACHE_HOME to a directory that only this user can write to';
   console.error(`PROGRAM_NOT_UNPACKED: the executable has no place for its files: ${reasons.join('; ')}. ${remedy}`);
   process.exit(1);
 }

@@ -1,5 +1,5 @@
 // Makes VitePress read the documents as GitHub does, so that they need nothing that is only for the site.
-import { anchorOf } from '../../scripts/links.mjs';
+import { anchorOf } from '../../scripts/manual-pages.mjs';
 import { pagesFolder, sidebar } from '../pages.mjs';
 
 /** As in ui/index.html. */

@@ -49,6 +49,7 @@ export {
   type InterfaceFiles,
   interfacePageHandler,
   interfacePages,
+  manualHandler,
   prometheusPages,
   redirectHandler,
 } from './web-interface.ts';

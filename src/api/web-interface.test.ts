@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
-import { interfaceAssetHandler, type InterfaceFiles, interfacePageHandler, interfacePages } from './web-interface.ts';
+import { interfaceAssetHandler, interfacePageHandler, interfacePages } from './web-interface.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-const files: InterfaceFiles = new Map([
+const files = new Map([
   ['index.html', bytes('<html>')],
   ['index.html.gz', bytes('gz')],
   ['pages.json', bytes('["query","status"]')],

@@ -1,16 +1,19 @@
-// Serves the files of the web interface from `scripts/build-interface.mjs`: one page and its assets. The names of
+// Serves the files of the web interface from `scripts/build-interface.mjs`: one page, its assets, and the manual. The names of
 // assets contain a hash of their content, so browsers can cache them for ever. The files are compressed at build time.
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import { plainText } from './errors.ts';
 
-/** Files by their path below the folder of the interface, with `/`. Each has a compressed copy `NAME.gz`. */
-export type InterfaceFiles = ReadonlyMap<string, Uint8Array>;
+/** Files by their path below the folder of the interface, with `/`. The page and its assets have a compressed copy `NAME.gz`. */
+export type InterfaceFiles = Pick<ReadonlyMap<string, Uint8Array>, 'get'>;
 
 const types: Readonly<Record<string, string>> = {
   html: 'text/html; charset=utf-8',
   js: 'text/javascript; charset=utf-8',
   css: 'text/css; charset=utf-8',
-  txt: 'text/plain; charset=utf-8',
+  json: 'application/json',
+  png: 'image/png',
+  // The pages of the manual keep the names of their sources.
+  md: 'text/html; charset=utf-8',
 };
 
 /**
@@ -43,10 +46,10 @@ export function interfacePages(files: InterfaceFiles): readonly string[] {
 
 /** Pages of Prometheus's interface that bookmarks and runbooks link to, with the corresponding pages here. */
 export const prometheusPages: Readonly<Record<string, string>> = {
-  '/alerts': 'rules',
   '/service-discovery': 'targets',
   '/flags': 'status#options',
   '/config': 'settings',
+  '/alertmanager-discovery': 'settings',
   '/tsdb-status': 'cardinality',
 };
 
@@ -57,16 +60,40 @@ export function redirectHandler(place: string): HttpHandler {
 
 /** All pages are the same file. The browser chooses the page by the path. */
 export function interfacePageHandler(files: InterfaceFiles): HttpHandler {
-  const body = files.get('index.html');
-  if (!body) return () => notBuilt;
-  const headers = {
-    'cache-control': 'no-cache',
-    etag: `W/"${checksum(body).toString(36)}"`,
-    'content-security-policy': contentSecurityPolicy,
-    'referrer-policy': 'same-origin',
+  return (request) => {
+    const body = files.get('index.html');
+    return body ? answerFile(files, 'index.html', request, pageHeaders(body)) : notBuilt;
   };
-  return (request) => answerFile(files, 'index.html', request, headers);
 }
+
+/** The parameters of the route are the parts of the path below /docs/. `scripts/build-manual.mjs` describes the two files. */
+export function manualHandler(files: InterfaceFiles): HttpHandler {
+  return async (request) => {
+    const [listed, all] = [files.get('manual.json'), files.get('manual.bin')];
+    if (!listed || !all) return notBuilt;
+    const path = Object.values(request.parameters).join('/') || 'README.md';
+    const index = JSON.parse(new TextDecoder().decode(listed)) as [path: string, start: number, end: number][];
+    const entry = index.find(([each]) => each === path);
+    if (!entry) return { ...notFound, body: 'The manual has no such page. Its table of contents is at /docs/.\n' };
+    const packed = new Uint8Array(all.subarray(entry[1], entry[2]));
+    const file = new Map<string, Uint8Array>([
+      takesGzip(request) ? [`${path}.gz`, packed] : [path, await gunzip(packed)],
+    ]);
+    return answerFile(file, path, request, pageHeaders(packed));
+  };
+}
+
+async function gunzip(packed: Uint8Array<ArrayBuffer>): Promise<Uint8Array> {
+  const stream = new Blob([packed]).stream().pipeThrough(new DecompressionStream('gzip'));
+  return new Uint8Array(await new Response(stream).arrayBuffer());
+}
+
+const pageHeaders = (content: Uint8Array): Readonly<Record<string, string>> => ({
+  'cache-control': 'no-cache',
+  etag: `W/"${checksum(content).toString(36)}"`,
+  'content-security-policy': contentSecurityPolicy,
+  'referrer-policy': 'same-origin',
+});
 
 /** FNV-1a with 32 bits, which distinguishes the pages of two versions. */
 function checksum(bytes: Uint8Array): number {
@@ -78,7 +105,7 @@ export function interfaceAssetHandler(files: InterfaceFiles): HttpHandler {
   return (request) => {
     const { file = '' } = request.parameters;
     const path = `assets/${file}`;
-    if (file.endsWith('.gz') || !files.has(path)) return notFound;
+    if (file.endsWith('.gz')) return notFound;
     const isHashed = /-\w{8}\.\w+$/.test(file);
     const headers = isHashed
       ? { 'cache-control': 'public, max-age=31536000, immutable', etag: `W/"${file}"` }
@@ -100,7 +127,7 @@ function answerFile(
   const extension = path.slice(path.lastIndexOf('.') + 1);
   const described = {
     ...common,
-    'content-type': types[extension] ?? 'application/octet-stream',
+    'content-type': types[extension] ?? 'text/plain; charset=utf-8',
     'x-content-type-options': 'nosniff',
   };
   const compressed = takesGzip(request) ? files.get(`${path}.gz`) : undefined;

@@ -5,17 +5,20 @@ import { join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { reportIfBug } from '../base/index.ts';
 
-/** All files below a folder, by their relative path with `/`. Empty if the folder does not exist. */
-export function readFolder(folder: URL): Map<string, Uint8Array> {
+/**
+ * The files below a folder, by their relative path with `/`. Each is read when it is asked for, and none is kept in memory. A path must
+ * be in the folder's listing, so it may come from a request. The folder need not exist.
+ */
+export function readFolder(folder: URL): { get(path: string): Uint8Array | undefined } {
   const root = fileURLToPath(folder);
-  if (!existsSync(root)) return new Map();
-  const files = readdirSync(root, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
-  return new Map(
-    files.map(({ parentPath, name }) => {
-      const path = join(parentPath, name);
-      return [relative(root, path).replaceAll(sep, '/'), readFileSync(path)];
-    }),
-  );
+  return {
+    get(path) {
+      const entries = existsSync(root) ? readdirSync(root, { recursive: true, withFileTypes: true }) : [];
+      const files = entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => join(parentPath, name));
+      const file = files.find((each) => relative(root, each).replaceAll(sep, '/') === path);
+      return file === undefined ? undefined : readFileSync(file);
+    },
+  };
 }
 
 export const hasWildcard = (pattern: string): boolean => /[*?[]/.test(pattern);

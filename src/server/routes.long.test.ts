@@ -28,7 +28,8 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
     ],
     one: ofMimir('', '/:namespace', '/:namespace/:group'),
     none: [
-      ...'/ /alerts /assets/:file /config /flags /graph /query /service-discovery /tsdb-status /version'.split(' '),
+      ...'/alertmanager-discovery /docs /docs/:a /docs/:a/:b /docs/:a/:b/:c'.split(' '),
+      ...'/ /assets/:file /config /flags /graph /query /service-discovery /tsdb-status /version'.split(' '),
       ...v1('features openapi.yaml status/buildinfo status/user status/walreplay notifications notifications/live'),
     ],
     node: [

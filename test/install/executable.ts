@@ -29,7 +29,7 @@ before(() => {
   assert.deepEqual(readdirSync(folder), ['timbala']);
 });
 
-test('the executable runs without Node, also after its unpacked files were damaged', async () => {
+test('the executable runs without Node and serves the manual, also after its unpacked files were damaged', async () => {
   const home = newFolder('home');
   const launch = [folder, command('./timbala --data-directory=').split(' '), user(home)] as const;
   await startWriteQueryStop(...launch);
@@ -40,6 +40,7 @@ test('the executable runs without Node, also after its unpacked files were damag
   rmSync(join(unpacked, 'build/kernels'), { recursive: true });
   const node = await start(...launch);
   await findSample(node);
+  assert.match(await (await fetch(`${node.url}/docs/operating/alerts.md`)).text(), /<h3 id="timbaladiskfull">/);
   await node.stop();
 });
 

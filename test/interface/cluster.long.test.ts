@@ -40,14 +40,14 @@ test('a node dies while the page is open: what happened, what is at risk, and wh
     const headline = page.locator('.cluster-headline h2');
     const other = await WatchedPage.open(browser, `${a.url}/query?g0.expr=up`);
     const mark = other.page.getByRole('navigation').getByRole('link', { name: 'Cluster' }).getByRole('img');
-    await tolerance.getByText('Any one node may fail.').waitFor();
+    await tolerance.getByText('The cluster survives the loss of one node.').waitFor();
     await headline.getByText('The cluster is healthy: all 3 nodes are up.').waitFor();
     await page.getByRole('cell', { name: 'cellar' }).first().waitFor();
     await site.takeScreenshots('cluster');
 
     const killedMs = performance.now();
     await c.kill();
-    await tolerance.getByText(`No other node may fail: ${c.gossipAddress} does not respond.`).waitFor();
+    await tolerance.getByText(`The cluster cannot lose another node: ${c.gossipAddress} does not respond.`).waitFor();
     const toldMs = performance.now() - killedMs;
     t.diagnostic(`told after ${Math.round(toldMs)} ms`);
     assert.ok(toldMs < toldMsMax, `told after ${toldMs} ms`);
@@ -64,9 +64,9 @@ test('a node dies while the page is open: what happened, what is at risk, and wh
     // Nothing is decided before somebody has read what it means.
     await event.getByRole('button', { name: 'Remove …' }).click();
     const dialog = page.getByRole('dialog', { name: `Remove ${c.gossipAddress}` });
-    await dialog.getByText(/given up for good/).waitFor();
-    await dialog.getByText(/Only two nodes stay/).waitFor();
-    assert.ok(await dialog.getByRole('button', { name: 'Remove it for good' }).isDisabled());
+    await dialog.getByText(/removed permanently/).waitFor();
+    await dialog.getByText(/Only two nodes remain/).waitFor();
+    assert.ok(await dialog.getByRole('button', { name: 'Remove permanently' }).isDisabled());
     await site.takeScreenshots('cluster-remove');
     await dialog.getByRole('button', { name: 'Cancel' }).click();
 
@@ -82,12 +82,12 @@ test('a node dies while the page is open: what happened, what is at risk, and wh
     await other.takeScreenshots('navigation-two-away');
 
     await Promise.all([b.spawn(), c.spawn()]);
-    await tolerance.getByText('Any one node may fail.').waitFor({ timeout: 60_000 });
+    await tolerance.getByText('The cluster survives the loss of one node.').waitFor({ timeout: 60_000 });
     await mark.waitFor({ state: 'detached' });
     await other.close();
 
     await page.getByRole('row', { name: a.gossipAddress }).getByRole('button', { name: 'Decommission …' }).click();
-    await page.getByLabel('Go on with 2 nodes').check();
+    await page.getByLabel('Continue with 2 nodes').check();
     await site.takeScreenshots('cluster-decommission');
     await page.getByRole('button', { name: 'Decommission it' }).click();
     await told(`${a.gossipAddress} leaves the cluster`)
@@ -96,7 +96,7 @@ test('a node dies while the page is open: what happened, what is at risk, and wh
       .waitFor();
 
     await a.kill();
-    await page.getByText('Ask another one:').waitFor();
+    await page.getByText('open another node:').waitFor();
     await site.takeScreenshots('cluster-own-node-away');
     await page.getByRole('main').getByRole('link', { name: b.gossipAddress }).first().click();
     await page.waitForURL(`${b.url}/cluster`);

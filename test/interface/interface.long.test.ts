@@ -312,6 +312,12 @@ test('the interface works below the path of a proxy', async (t) => {
     assert.equal(new URL(page.url()).pathname, `${prefix}/query`);
     await page.reload();
     await page.locator('.legend li', { hasText: 'up' }).waitFor();
+    await page.getByRole('link', { name: 'Docs' }).click();
+    await page.getByRole('searchbox').fill('TimbalaDiskFull');
+    await page.getByLabel('Search results').getByRole('link').first().click();
+    await page.waitForURL(`${url}/docs/operating/alerts.md#timbaladiskfull`);
+    await page.getByRole('banner').getByRole('link', { name: 'Timbala' }).click();
+    await page.waitForURL(`${url}/`);
     await site.close();
     server.closeAllConnections();
     server.close();

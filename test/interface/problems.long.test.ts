@@ -101,7 +101,7 @@ timbala:
     `drop {job="load-test", note="<img src=x onerror=alert(1)>"} ${path}, line 10`,
   ]);
   assert.deepEqual(await rowsOf(page, 'Retention'), [
-    'time 100y option --retention',
+    'time 100y flag --retention',
     'size none default',
     `retention {env="staging"} 30d ${path}, line 12`,
   ]);

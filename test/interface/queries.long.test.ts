@@ -57,9 +57,9 @@ test('a heavy query is found, and ended without a mouse', async (t) => {
     await page.setViewportSize({ width: 1280, height: 800 });
 
     const focused = (): Promise<string> => page.evaluate(() => document.activeElement?.textContent ?? '');
-    await row.getByRole('button', { name: 'End' }).focus();
+    await row.getByRole('button', { name: 'Cancel' }).focus();
     for (let refreshes = 0; refreshes < 2; refreshes++) await page.waitForResponse(/active_queries/);
-    assert.equal(await focused(), 'End');
+    assert.equal(await focused(), 'Cancel');
     await page.keyboard.press('Enter');
     assert.equal(await focused(), 'Really end?');
     await site.takeScreenshot('queries-asking');
@@ -68,8 +68,8 @@ test('a heavy query is found, and ended without a mouse', async (t) => {
     assert.equal(answer.status, 499);
     assert.match(await answer.text(), /QUERY_ENDED/);
     // It stays where it is while somebody is at it.
-    await row.getByRole('button', { name: 'Ended' }).waitFor();
-    assert.equal(await focused(), 'Ended');
+    await row.getByRole('button', { name: 'Cancelled' }).waitFor();
+    assert.equal(await focused(), 'Cancelled');
     await site.takeScreenshot('queries-ended');
 
     await page.clock.install();

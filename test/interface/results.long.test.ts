@@ -59,7 +59,7 @@ test('the hint about own metrics goes as soon as there is another series, also a
     'const later = setTimeout; window.setTimeout = (work, ms) => (ms >= 5000 ? 0 : later(work, ms));',
   );
   await site.page.reload();
-  const hint = site.page.getByText('its own metrics only');
+  const hint = site.page.getByText('only its own metrics');
   await hint.waitFor();
   await site.takeScreenshots('own-metrics-only');
   await write(minutely({ __name__: 'imported' }, 181, (minute) => minute % 60));
@@ -82,7 +82,7 @@ test('the legend is sorted by size, has four figures, and says when a series has
   if (!site) return;
   const { page } = site;
   const rows = async (): Promise<string[]> => page.locator('.legend li').allTextContents();
-  await page.getByText(/3 series with a value each 1m, took [\d.]+ m?s/).waitFor();
+  await page.getByText(/3 series with a step of 1m, took [\d.]+ m?s/).waitFor();
   // A selector finds a sample for five minutes.
   const batch = `900 900 900 900 {queue="batch"} ended ${utcText(endMs - 3 * hourMs + 34 * minuteMs)}`;
   assert.deepEqual(await rows(), ['240 240 420 600 {queue="mail"}', '20 0 10 20 {queue="audit"}', batch]);
@@ -109,7 +109,7 @@ test('an empty table says that it has asked for one instant, and leads to the ra
   );
   if (!site) return;
   const { page } = site;
-  await page.getByText(`The table asks for one instant, ${utcText(endMs)} UTC.`).waitFor();
+  await page.getByText(`The table shows an instant query at ${utcText(endMs)} UTC.`).waitFor();
   await site.takeScreenshots('table-one-instant');
   await page.getByRole('button', { name: 'Show the whole range' }).click();
   await page.locator('.legend li', { hasText: 'finished' }).waitFor();

@@ -8,7 +8,7 @@ import { openBrowser, WatchedPage } from './watched-page.ts';
 
 const settings = `timbala:
   limits:
-    retention: [{match: '{env="<b>test"}', keep: 30d}]
+    retention: [{match: '{env="<b>test"}', keep: 30d}, {keep: 3y}]
     tenants: {shop: {retention: [{keep: 1y}]}}
 `;
 
@@ -28,7 +28,10 @@ test('the page Storage shows the entries of the configuration file', async (t) =
   for (const text of [/shop.*365 days/, /\{env="<b>test"\}.*30 days.*nothing yet/]) {
     await site.page.getByRole('row').filter({ hasText: text }).waitFor({ timeout: 60_000 });
   }
-  await site.page.getByText('Deletes in force').scrollIntoViewIfNeeded();
+  await site.page.getByText(/^Retention period3 years.*shorter for some series$/).waitFor();
+  await site.page.getByText('Disk forecast: available after one day').waitFor();
+  await site.takeScreenshots('retention-period');
+  await site.page.getByText('Deletes in effect').scrollIntoViewIfNeeded();
   await site.takeScreenshots('retention');
   await site.close();
 });

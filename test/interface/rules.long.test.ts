@@ -44,7 +44,7 @@ test('the page Rules shows alerts and errors, and what an alert would have done 
   for (const name of ['DiskFull', 'disk:broken']) await page.getByText(name, { exact: true }).click();
   await page.getByText(`${host} is 97% full`).waitFor();
   await page.getByText(/found duplicate series/).waitFor();
-  await page.getByRole('button', { name: 'What would it have done last week?' }).click();
+  await page.getByRole('button', { name: 'Test against the last week' }).click();
   await page.getByText(/would have fired 3 times/).waitFor();
   await site.takeScreenshots('rules');
 

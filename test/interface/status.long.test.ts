@@ -26,10 +26,10 @@ test('a node tells what is wrong and how to mend it, and its options, those that
     const { page } = site;
     await page.getByText('Nothing is wrong.').waitFor();
     assert.equal(new URL(page.url()).pathname, '/status');
-    const changed = page.getByRole('table', { name: 'Options that differ from their defaults' });
+    const changed = page.getByRole('table', { name: 'Flags that differ from their defaults' });
     await changed.getByRole('row', { name: '--memory 2GiB' }).waitFor();
     assert.equal(await changed.getByText('--log-level').count(), 0);
-    await page.getByText(/of 2 GiB that this node may use/).waitFor();
+    await page.getByText(/of its 2 GiB memory limit/).waitFor();
     await page.evaluate(() => window.scrollTo(0, 0));
     await site.takeScreenshots('status');
     await page.getByText(/at their defaults$/).click();

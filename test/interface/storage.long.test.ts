@@ -82,7 +82,7 @@ test('the storage page says how long the disk lasts, and what takes it', async (
   const { page } = site;
   await page.getByText(/The disk will (?:not fill up|be full)/).waitFor();
   await page.getByRole('table', { name: 'Disk by time window' }).waitFor();
-  await page.getByText('If every day brings as much').or(page.getByText('every day brings as much')).first().waitFor();
+  await page.getByText('this daily rate').first().waitFor();
   await takeScreenshots(site, 'storage');
   await site.close();
 });
@@ -194,7 +194,7 @@ test('from what costs series to its delete, with a preview', async (t) => {
   const json = await (await fetch(`${node.url}/api/v1/status/storage`)).json();
   await page.route('**/api/v1/status/storage', (route) => route.fulfill({ json }));
   await page.keyboard.press('Escape');
-  await page.getByText('No series of the last 1h').waitFor();
+  await page.getByText('no series in the last 1h').waitFor();
   await page.goBack();
   await page.getByRole('button', { name: 'http_requests_total', exact: true }).waitFor();
   assert.equal(await page.getByRole('button', { name: 'request_info' }).count(), 0);

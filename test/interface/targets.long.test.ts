@@ -20,6 +20,9 @@ test('the page Targets says why a target or a metric is missing', async (t) => {
   const site = await WatchedPage.open(browser, `${node.url}/targets`);
   const { page } = site;
   await page.getByText('Nothing is scraped').waitFor();
+  await page.getByRole('link', { name: 'docs/operating/scraping.md' }).click();
+  await page.getByRole('heading', { name: 'Scraping', level: 1 }).waitFor();
+  await page.goBack();
 
   const config = `scrape_configs:
   - job_name: shop
@@ -38,13 +41,13 @@ test('the page Targets says why a target or a metric is missing', async (t) => {
   writeFileSync(join(directory, 'prometheus.yml'), config);
   for (const text of ['1 of 2 up', 'ECONNREFUSED', 'onerror=alert', "The job hosts can't discover targets"])
     await page.getByRole('main').getByText(text).first().waitFor();
-  await page.getByLabel('Name of a metric').fill('go_threads');
+  await page.getByLabel('Metric name').fill('go_threads');
   await page.keyboard.press('Enter');
   await page.getByText(/1 series dropped by step 1 of metric_relabel_configs .*line 11/).waitFor();
-  await page.getByText('1 discovered, but not scraped').press('Enter');
+  await page.getByText('1 dropped target').press('Enter');
   await page.getByText(/dropped by step 2 of relabel_configs .*line 9/).waitFor();
   await site.takeScreenshots('targets');
-  await page.getByRole('button', { name: 'Show the steps' }).press('Enter');
+  await page.getByLabel('Dropped targets of shop').getByRole('button', { name: 'Relabeling' }).press('Enter');
   for (const text of ['stage="staging"', 'This step drops the target'])
     await page.getByRole('dialog').getByText(text).waitFor();
   await site.takeScreenshots('target-steps');

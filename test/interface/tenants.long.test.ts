@@ -39,7 +39,17 @@ test('the choice of a tenant holds on every page, and does not outlast its user'
 
   await logIn('both');
   await Promise.all([cell('41').waitFor(), cell('42').waitFor()]);
-  assert.deepEqual(await links(), ['Query', 'Metrics', 'Cardinality', 'Targets', 'Rules', 'Activity', 'Status']);
+  assert.deepEqual(await links(), [
+    'Query',
+    'Alerts',
+    'Metrics',
+    'Cardinality',
+    'Targets',
+    'Rules',
+    'Activity',
+    'Status',
+    'Docs',
+  ]);
   await site.takeScreenshots('tenants');
   await Promise.all([page.waitForEvent('load'), page.getByLabel('Tenant', { exact: true }).selectOption('shop')]);
   await cell('41').waitFor();

@@ -15,6 +15,7 @@ import { alerts, alertsPath, type ShippedAlert } from './shipped.ts';
 const watchdog = 'TimbalaWatchdog';
 const own = `job="timbala",instance="${instance}"`;
 const scraped = `job="monitoring/timbala",instance="${instance}",prometheus="p"`;
+const externalUrl = 'https://metrics.example/timbala';
 const scratch = new Scratch();
 
 function inputOf(series: Series, copies: readonly string[], minutesCount: number): object[] {
@@ -36,7 +37,8 @@ function unitTestOf(rule: ShippedAlert): string {
     /\{\{ \$labels\.(\w+) \}\}/g,
     (_, name: string) => labels[name] ?? assert.fail(`${alert} has no label ${name}`),
   );
-  const firing = { exp_labels: { ...labels, ...rule.labels }, exp_annotations: { ...annotations, summary } };
+  const runbook_url = annotations.runbook_url.replace('{{ $externalURL }}', externalUrl);
+  const firing = { exp_labels: { ...labels, ...rule.labels }, exp_annotations: { summary, runbook_url } };
   const at = (minute: number, ...expected: object[]): object => ({
     eval_time: `${minute}m`,
     alertname: alert,
@@ -46,6 +48,7 @@ function unitTestOf(rule: ShippedAlert): string {
     const of = (series: Series, ...checks: object[]): object => ({
       name: `${series === bad ? 'bad' : 'good'}, ${copies.length} copies`,
       interval: '1m',
+      external_url: externalUrl,
       input_series: inputOf(series, copies, minutesCount),
       alert_rule_test: checks,
     });
@@ -82,6 +85,6 @@ test('every alert links to its own section, and no section is left over', () => 
   const sections = [...readFileSync(join(repositoryRoot, page), 'utf8').matchAll(/^### (\w+)\n\n[^#\n]/gm)];
   assert.deepEqual(
     alerts.map(({ alert, annotations }) => [alert, annotations.runbook_url]),
-    sections.map(([, title = '']) => [title, `${page}#${title.toLowerCase()}`]),
+    sections.map(([, title = '']) => [title, `{{ $externalURL }}/${page}#${title.toLowerCase()}`]),
   );
 });

@@ -110,7 +110,7 @@ async function send(
     return { response, text: await response.text() };
   } catch (error) {
     if (request.signal.aborted) throw error;
-    throw new ApiFailure('unreachable', 'The node does not respond. It may be stopped, or the network is down.');
+    throw new ApiFailure('unreachable', 'The node does not respond. It may have stopped, or the network may be down.');
   }
 }
 
@@ -130,6 +130,6 @@ function parse<Data>(response: Response, text: string): Answer<Data> {
   const reason = text.slice(0, 300) || response.statusText;
   throw new ApiFailure(
     'internal',
-    `This answer is not from Timbala; perhaps it is from a proxy: HTTP ${response.status}, ${reason}`,
+    `This response is not from Timbala, and may come from a proxy: HTTP ${response.status}, ${reason}`,
   );
 }

@@ -11,16 +11,16 @@ export function DisplaySettings() {
       </button>
       <div id="display-settings" popover="auto" class="menu">
         <Choice
-          title="Colours"
+          title="Theme"
           chosen={theme}
           options={[
-            ['system', 'As the system'],
+            ['system', 'System'],
             ['light', 'Light'],
             ['dark', 'Dark'],
           ]}
         />
         <Choice
-          title="Times"
+          title="Time zone"
           chosen={zone}
           options={[
             ['local', `Local (${zoneName('local', Date.now())})`],

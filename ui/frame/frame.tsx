@@ -15,7 +15,7 @@ export function Frame() {
   return (
     <Router base={nodeUrl.pathname.replace(/\/$/, '')}>
       <a class="skip" href="#main">
-        Skip to the page
+        Skip to content
       </a>
       <header>
         <div class="frame-bar">

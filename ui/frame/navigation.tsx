@@ -3,6 +3,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { Link, useLocation } from 'wouter-preact';
 import { askClusterStatus, health, healthMarks } from '../base/health.ts';
 import { useLoaded } from '../base/loaded.ts';
+import { nodeUrl } from '../base/node-api.ts';
 import { seesNode, user } from '../base/user.ts';
 import { type Page, pages } from '../pages.ts';
 
@@ -50,6 +51,7 @@ export function Navigation() {
           .map((page) => (
             <PageLink key={page.path} page={page} />
           ))}
+        <a href={`${nodeUrl.href}docs/`}>Docs</a>
       </nav>
       {arrow('before', '‹', -1)}
       {arrow('after', '›', 1)}

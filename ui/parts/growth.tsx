@@ -4,9 +4,12 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 
 const rowsAtOnce = 200;
 
-/** How many of `count` items to draw, and an element to put behind them: more are drawn when it comes near. */
-export function useGrowth(count: number): readonly [drawnCount: number, end: ComponentChildren] {
-  const [drawnCount, setDrawnCount] = useState(rowsAtOnce);
+/**
+ * How many of `count` items to draw, and an element to put behind them: more are drawn when it comes near. With `firstCount`, the
+ * element is a button.
+ */
+export function useGrowth(count: number, firstCount?: number): readonly [drawnCount: number, end: ComponentChildren] {
+  const [drawnCount, setDrawnCount] = useState(firstCount ?? rowsAtOnce);
   const end = useRef<HTMLDivElement>(null);
   const isWhole = drawnCount >= count;
   useEffect(() => {
@@ -20,5 +23,15 @@ export function useGrowth(count: number): readonly [drawnCount: number, end: Com
     observer.observe(end.current);
     return () => observer.disconnect();
   }, [drawnCount, isWhole]);
-  return [drawnCount, isWhole ? null : <div ref={end} class="table-end" />];
+  if (isWhole) return [drawnCount, null];
+  if (firstCount === undefined) return [drawnCount, <div ref={end} class="table-end" />];
+  return [
+    drawnCount,
+    <p class="table-more">
+      Showing {drawnCount.toLocaleString('en')} of {count.toLocaleString('en')}.{' '}
+      <button type="button" class="link" onClick={() => setDrawnCount(drawnCount + rowsAtOnce)}>
+        Show more
+      </button>
+    </p>,
+  ];
 }

@@ -24,9 +24,9 @@ export function loadedComponent<Props extends object>(
 export function NotLoaded({ title }: { readonly title: string }) {
   return (
     <Notice kind="error" title={title}>
-      The node does not respond, or it has been updated since you opened this page.{' '}
+      The node does not respond, or it has been upgraded since you opened this page.{' '}
       <button type="button" onClick={() => location.reload()}>
-        Load again
+        Reload
       </button>
     </Notice>
   );

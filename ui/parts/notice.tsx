@@ -1,6 +1,7 @@
 // Says what went wrong, or what a result lacks, and what to do about it.
-import type { ComponentChildren } from 'preact';
+import { type ComponentChildren, toChildArray } from 'preact';
 import type { ApiFailure } from '../base/node-api.ts';
+import { withManualLinks } from './manual-links.tsx';
 
 interface NoticeProps {
   readonly kind: 'error' | 'warning' | 'info';
@@ -11,29 +12,31 @@ interface NoticeProps {
 export function Notice({ kind, title, children }: NoticeProps) {
   return (
     <div class={`notice notice-${kind}`} role={kind === 'error' ? 'alert' : 'status'}>
-      <strong>{title}</strong>
-      {children !== undefined && <div>{children}</div>}
+      <strong>{withManualLinks(title)}</strong>
+      {children !== undefined && (
+        <div>{toChildArray(children).map((child) => (typeof child === 'string' ? withManualLinks(child) : child))}</div>
+      )}
     </div>
   );
 }
 
 const failures: Readonly<Record<string, readonly [title: string, remedy: string]>> = {
-  unreachable: ['No answer', 'This page asks again by itself.'],
+  unreachable: ['No response', 'This page retries automatically.'],
   unavailable: [
-    'The node does not answer queries yet',
-    'It is starting, joins its cluster, or is busy. This page asks again by itself.',
+    'The node is not ready for queries',
+    'It is starting, joining its cluster, or overloaded. This page retries automatically.',
   ],
-  timeout: ['The query took too long', 'Ask for a shorter range, a larger step, or fewer series.'],
+  timeout: ['The query took too long', 'Try a shorter range, a larger step, or fewer series.'],
   execution: ['The query failed', ''],
-  forbidden: ['This is not allowed here', ''],
-  bad_data: ['The node does not understand this', ''],
+  forbidden: ['Permission denied', ''],
+  bad_data: ['The request is invalid', ''],
 };
 
 export function FailureNotice({ failure }: { readonly failure: ApiFailure }) {
   const [title, remedy] = failures[failure.type] ?? ['Something went wrong', ''];
   return (
     <Notice kind="error" title={title}>
-      <p class="notice-text">{failure.message}</p>
+      <p class="notice-text">{withManualLinks(failure.message)}</p>
       {remedy && <p>{remedy}</p>}
     </Notice>
   );
@@ -44,7 +47,7 @@ export const isPartial = (warning: string): boolean => /may be missing|truncated
 
 const explain = (warning: string): string =>
   warning === 'results truncated due to limit'
-    ? 'More series match than are shown. An aggregation such as sum by (…) or topk(10, …) says more in fewer lines.'
+    ? 'More series match than are shown. Use an aggregation such as sum by (…) or topk(10, …) to reduce their number.'
     : warning;
 
 interface Annotated {
@@ -67,7 +70,7 @@ export function Annotations({ warnings, infos }: Annotated) {
             <Notice key={title} kind={kind} title={title}>
               <ul>
                 {[...new Set(texts)].map((text) => (
-                  <li key={text}>{explain(text)}</li>
+                  <li key={text}>{withManualLinks(explain(text))}</li>
                 ))}
               </ul>
             </Notice>

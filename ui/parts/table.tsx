@@ -24,6 +24,8 @@ interface TableProps<Row> {
   readonly label: string;
   readonly columns: readonly Column<Row>[];
   readonly rows: readonly Row[];
+  /** For one of many tables below a common search: it draws so many rows, and more on request, so that the next table is in reach. */
+  readonly firstCount?: number;
   rowKey(row: Row): string | number;
 }
 
@@ -35,17 +37,17 @@ interface Order {
   readonly isDescending: boolean;
 }
 
-export function Table<Row>({ label, columns, rows, rowKey }: TableProps<Row>) {
+export function Table<Row>({ label, columns, rows, firstCount, rowKey }: TableProps<Row>) {
   const { search, setSearch, shown, order, sortBy } = useArrangement(rows, columns);
-  const [drawnCount, end] = useGrowth(shown.length);
+  const [drawnCount, end] = useGrowth(shown.length, firstCount);
   const place = useKeptFocus();
   return (
     <>
-      {rows.length >= searchedRowsMin && columns.some(({ text }) => text) && (
+      {firstCount === undefined && rows.length >= searchedRowsMin && columns.some(({ text }) => text) && (
         <p class="table-search">
           <input
             type="search"
-            placeholder="Search in these rows"
+            placeholder="Filter rows"
             aria-label={`Search in ${label}`}
             value={search}
             onInput={({ currentTarget }) => setSearch(currentTarget.value)}

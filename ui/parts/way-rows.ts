@@ -23,7 +23,7 @@ export interface SpanRow {
 }
 
 const texts: Readonly<Record<string, string>> = {
-  wait: 'Waited for its turn',
+  wait: 'Waited in the queue',
   'read the cluster': 'Read other nodes',
 };
 

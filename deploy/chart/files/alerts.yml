@@ -2,6 +2,9 @@
 #
 # A node stores its own metrics. If a Prometheus sends them too, they exist twice. So each expression computes within one copy, and ends
 # with `max by`: nothing is added up, and both copies give one alert.
+#
+# Each runbook_url links to the manual that a node serves. If a Prometheus evaluates these rules, $externalURL is the URL of that
+# Prometheus, so replace it, with its braces, by the URL of your Timbala.
 groups:
   - name: timbala-watchdog
     rules:
@@ -10,8 +13,8 @@ groups:
         labels:
           severity: none
         annotations:
-          summary: Always fires. If it stops, the alerts of Timbala do not arrive.
-          runbook_url: docs/operating/alerts.md#timbalawatchdog
+          summary: This alert always fires. If it stops arriving, the alerting pipeline is broken.
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalawatchdog'
 
   - name: timbala-node
     rules:
@@ -22,7 +25,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} cannot be scraped.'
-          runbook_url: docs/operating/alerts.md#timbalanodedown
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalanodedown'
 
       - alert: TimbalaNotReady
         expr: max by (instance) (timbala_ready == 0)
@@ -30,8 +33,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} answers no queries.'
-          runbook_url: docs/operating/alerts.md#timbalanotready
+          summary: '{{ $labels.instance }} is not ready to serve queries.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalanotready'
 
       - alert: TimbalaRestarting
         expr: |
@@ -42,8 +45,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} has started more than twice in half an hour.'
-          runbook_url: docs/operating/alerts.md#timbalarestarting
+          summary: '{{ $labels.instance }} has restarted more than twice in half an hour.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalarestarting'
 
       - alert: TimbalaInternalError
         # `increase` would miss an error before the first sample.
@@ -55,8 +58,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} has met a bug in Timbala.'
-          runbook_url: docs/operating/alerts.md#timbalainternalerror
+          summary: '{{ $labels.instance }} has hit a bug in Timbala.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalainternalerror'
 
       - alert: TimbalaMemoryHigh
         expr: max by (instance) (process_resident_memory_bytes / timbala_memory_limit_bytes > 0.95)
@@ -64,8 +67,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} uses over 95 % of its memory.'
-          runbook_url: docs/operating/alerts.md#timbalamemoryhigh
+          summary: '{{ $labels.instance }} is using over 95 % of its memory limit.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalamemoryhigh'
 
       - alert: TimbalaThreadDelayed
         expr: max by (instance, thread) (timbala_thread_event_loop_delay_seconds{thread=~"main|ingester|gossip"} > 1)
@@ -73,8 +76,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Work waits over a second for the thread {{ $labels.thread }} of {{ $labels.instance }}.
-          runbook_url: docs/operating/alerts.md#timbalathreaddelayed
+          summary: The {{ $labels.thread }} thread of {{ $labels.instance }} is lagging by more than a second.
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalathreaddelayed'
 
       - alert: TimbalaConfigInvalid
         expr: max by (instance) (timbala_config_valid == 0)
@@ -82,8 +85,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The configuration of {{ $labels.instance }} has a mistake.
-          runbook_url: docs/operating/alerts.md#timbalaconfiginvalid
+          summary: The configuration of {{ $labels.instance }} is invalid.
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaconfiginvalid'
 
       - alert: TimbalaConfigSectionEnded
         expr: max by (instance) (timbala_config_sections_ended > 0)
@@ -92,7 +95,7 @@ groups:
           severity: warning
         annotations:
           summary: The configuration of {{ $labels.instance }} has lost a section, such as its backups or its Alertmanagers.
-          runbook_url: docs/operating/alerts.md#timbalaconfigsectionended
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaconfigsectionended'
 
       - alert: TimbalaRetentionShortened
         expr: max by (instance) (timbala_retention_shortened > 0)
@@ -101,7 +104,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} is about to delete old samples, because its retention was shortened.'
-          runbook_url: docs/operating/alerts.md#timbalaretentionshortened
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaretentionshortened'
 
   - name: timbala-storage
     rules:
@@ -111,8 +114,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The disk of {{ $labels.instance }} is full, and it stores nothing.
-          runbook_url: docs/operating/alerts.md#timbaladiskfull
+          summary: The disk of {{ $labels.instance }} is full, so the node cannot store new samples.
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbaladiskfull'
 
       - alert: TimbalaDiskFillingUp
         expr: |
@@ -125,7 +128,7 @@ groups:
           severity: warning
         annotations:
           summary: The disk of {{ $labels.instance }} will be full within four days.
-          runbook_url: docs/operating/alerts.md#timbaladiskfillingup
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbaladiskfillingup'
 
       - alert: TimbalaFlushesFail
         expr: max by (instance) (timbala_head_generations > 3)
@@ -133,8 +136,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} does not write recent samples to data files.'
-          runbook_url: docs/operating/alerts.md#timbalaflushesfail
+          summary: '{{ $labels.instance }} is failing to flush recent samples to data files.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaflushesfail'
 
       - alert: TimbalaPartDamaged
         expr: max by (instance) (timbala_parts_damaged_total > 0)
@@ -142,7 +145,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} has found a damaged data file.'
-          runbook_url: docs/operating/alerts.md#timbalapartdamaged
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalapartdamaged'
 
       - alert: TimbalaRewriteMismatch
         expr: |
@@ -153,8 +156,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} has rewritten samples wrongly, and has discarded the result.'
-          runbook_url: docs/operating/alerts.md#timbalarewritemismatch
+          summary: '{{ $labels.instance }} discarded a newly written data file because it failed verification.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalarewritemismatch'
 
       - alert: TimbalaSamplesUnflushed
         expr: max by (instance) (timbala_unflushed_samples > 0)
@@ -162,8 +165,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $labels.instance }} keeps samples aside that it could not write to a data file.'
-          runbook_url: docs/operating/alerts.md#timbalasamplesunflushed
+          summary: '{{ $labels.instance }} has set aside samples that it could not flush to a data file.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalasamplesunflushed'
 
   - name: timbala-requests
     rules:
@@ -177,7 +180,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} cannot store writes.'
-          runbook_url: docs/operating/alerts.md#timbalawritesfail
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalawritesfail'
 
       - alert: TimbalaWritesRejected
         expr: |
@@ -188,8 +191,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} answers writes with {{ $labels.code }}.'
-          runbook_url: docs/operating/alerts.md#timbalawritesrejected
+          summary: '{{ $labels.instance }} is rejecting writes with HTTP status {{ $labels.code }}.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalawritesrejected'
 
       - alert: TimbalaSamplesSkipped
         expr: max by (instance, reason) (rate(timbala_rejected_samples_total{reason!="DROPPED"}[5m]) > 0)
@@ -197,8 +200,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} skips samples: {{ $labels.reason }}.'
-          runbook_url: docs/operating/alerts.md#timbalasamplesskipped
+          summary: '{{ $labels.instance }} is skipping samples: {{ $labels.reason }}.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalasamplesskipped'
 
       - alert: TimbalaSamplesConflict
         expr: max by (instance) (rate(timbala_conflicting_samples_total[5m]) > 0)
@@ -206,8 +209,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} gets different values for one series and time.'
-          runbook_url: docs/operating/alerts.md#timbalasamplesconflict
+          summary: '{{ $labels.instance }} is receiving different values for the same series and timestamp.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalasamplesconflict'
 
       - alert: TimbalaQueriesWait
         expr: max by (instance) (timbala_queries_waiting > 0)
@@ -215,8 +218,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Queries always wait at {{ $labels.instance }}.
-          runbook_url: docs/operating/alerts.md#timbalaquerieswait
+          summary: Queries are constantly queued on {{ $labels.instance }}.
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaquerieswait'
 
       - alert: TimbalaQueryWorkerDied
         expr: max by (instance) (increase(timbala_query_worker_respawns_total[15m]) > 0)
@@ -224,7 +227,7 @@ groups:
           severity: warning
         annotations:
           summary: A query has crashed a query worker of {{ $labels.instance }}.
-          runbook_url: docs/operating/alerts.md#timbalaqueryworkerdied
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaqueryworkerdied'
 
       - alert: TimbalaFlood
         expr: max by (instance) (timbala_flooding_metrics > 0)
@@ -232,8 +235,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} sees a cardinality spike: the series of a metric multiply.'
-          runbook_url: docs/operating/alerts.md#timbalaflood
+          summary: '{{ $labels.instance }} sees a cardinality spike: a metric is gaining series rapidly.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaflood'
 
       - alert: TimbalaSeriesLimitNear
         expr: max by (instance) (timbala_series_limit_use_ratio > 0.8)
@@ -241,8 +244,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} sees a tenant or a metric above 80 % of its limit.'
-          runbook_url: docs/operating/alerts.md#timbalaserieslimitnear
+          summary: '{{ $labels.instance }} sees a tenant or a metric above 80 % of its series limit.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaserieslimitnear'
 
   - name: timbala-cluster
     rules:
@@ -253,7 +256,7 @@ groups:
           severity: warning
         annotations:
           summary: A member of cluster {{ $labels.cluster_id }} does not respond.
-          runbook_url: docs/operating/alerts.md#timbalamemberdead
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalamemberdead'
 
       - alert: TimbalaNoNodeToSpare
         expr: |
@@ -266,7 +269,7 @@ groups:
           severity: warning
         annotations:
           summary: The failure of one more node would affect writes or queries of cluster {{ $labels.cluster_id }}.
-          runbook_url: docs/operating/alerts.md#timbalanonodetospare
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalanonodetospare'
 
       - alert: TimbalaAnswersIncomplete
         expr: max by (instance) (rate(timbala_cluster_read_warned_total[2m]) > 0)
@@ -274,8 +277,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Answers of {{ $labels.instance }} may lack samples.
-          runbook_url: docs/operating/alerts.md#timbalaanswersincomplete
+          summary: Query results from {{ $labels.instance }} may be incomplete.
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaanswersincomplete'
 
       - alert: TimbalaCopiesMissing
         expr: max by (cluster_id) (timbala_cluster_info and on (instance) timbala_cluster_losses > 0)
@@ -283,8 +286,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The copies of a lost data directory of cluster {{ $labels.cluster_id }} are not complete.
-          runbook_url: docs/operating/alerts.md#timbalacopiesmissing
+          summary: Cluster {{ $labels.cluster_id }} has not finished re-replicating a lost data directory.
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalacopiesmissing'
 
       - alert: TimbalaRepairStalled
         expr: |
@@ -296,8 +299,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} makes no progress with its repair backlog.'
-          runbook_url: docs/operating/alerts.md#timbalarepairstalled
+          summary: '{{ $labels.instance }} is making no progress on its repair backlog.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalarepairstalled'
 
       - alert: TimbalaCopiesDiffer
         expr: |
@@ -308,8 +311,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} has other samples than another owner, and no outage explains it.'
-          runbook_url: docs/operating/alerts.md#timbalacopiesdiffer
+          summary: '{{ $labels.instance }} and another replica hold different samples, and no outage explains it.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalacopiesdiffer'
 
       - alert: TimbalaPeerUnreachable
         expr: |
@@ -323,7 +326,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} has no connection to {{ $labels.peer }}, which is alive.'
-          runbook_url: docs/operating/alerts.md#timbalapeerunreachable
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalapeerunreachable'
 
       - alert: TimbalaMemberBusy
         expr: max by (instance) (rate(timbala_peer_appends_refused_total[5m]) > 0)
@@ -331,8 +334,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} is too slow for the samples of other members.'
-          runbook_url: docs/operating/alerts.md#timbalamemberbusy
+          summary: '{{ $labels.instance }} cannot keep up with the samples that other members replicate to it.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalamemberbusy'
 
       - alert: TimbalaClockWrong
         expr: max by (node) (abs(timbala_cluster_clock_offset_seconds) > 10)
@@ -341,7 +344,7 @@ groups:
           severity: warning
         annotations:
           summary: The clock of {{ $labels.node }} is more than 10 s off.
-          runbook_url: docs/operating/alerts.md#timbalaclockwrong
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaclockwrong'
 
   - name: timbala-rules
     rules:
@@ -351,8 +354,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A rule of the group {{ $labels.group }} fails.
-          runbook_url: docs/operating/alerts.md#timbalarulesfail
+          summary: A rule in the rule group {{ $labels.group }} is failing to evaluate.
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalarulesfail'
 
       - alert: TimbalaRulesMissed
         expr: |
@@ -364,8 +367,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The group {{ $labels.group }} is not evaluated in time.
-          runbook_url: docs/operating/alerts.md#timbalarulesmissed
+          summary: The rule group {{ $labels.group }} is missing evaluations.
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalarulesmissed'
 
       - alert: TimbalaAlertsNotSent
         expr: |
@@ -378,7 +381,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} cannot send alerts to {{ $labels.alertmanager }}.'
-          runbook_url: docs/operating/alerts.md#timbalaalertsnotsent
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaalertsnotsent'
 
   - name: timbala-backups
     rules:
@@ -389,15 +392,15 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} has no complete backup from the last two backup intervals.'
-          runbook_url: docs/operating/alerts.md#timbalabackuptooold
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalabackuptooold'
 
       - alert: TimbalaBackupsFail
         expr: max by (instance) (increase(timbala_backup_failures_total[3h]) > 2)
         labels:
           severity: warning
         annotations:
-          summary: Backups or prunes of {{ $labels.instance }} keep failing.
-          runbook_url: docs/operating/alerts.md#timbalabackupsfail
+          summary: Creating or pruning backups keeps failing on {{ $labels.instance }}.
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalabackupsfail'
 
       - alert: TimbalaBackupProblem
         expr: max by (instance) (timbala_backup_problems > 0)
@@ -406,7 +409,7 @@ groups:
           severity: warning
         annotations:
           summary: Backups of {{ $labels.instance }} succeed, but samples are missing or old backups are not pruned.
-          runbook_url: docs/operating/alerts.md#timbalabackupproblem
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalabackupproblem'
 
       - alert: TimbalaBucketAway
         expr: max by (instance) (timbala_bucket_up == 0)
@@ -415,7 +418,7 @@ groups:
           severity: critical
         annotations:
           summary: '{{ $labels.instance }} cannot read old samples from its bucket.'
-          runbook_url: docs/operating/alerts.md#timbalabucketaway
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalabucketaway'
 
       - alert: TimbalaPartUnavailable
         expr: max by (instance) (timbala_parts_unavailable > 0)
@@ -424,7 +427,7 @@ groups:
           severity: critical
         annotations:
           summary: 'The bucket has lost old samples of {{ $labels.instance }}.'
-          runbook_url: docs/operating/alerts.md#timbalapartunavailable
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalapartunavailable'
 
       - alert: TimbalaBucketWorkFails
         expr: max by (instance) (increase(timbala_bucket_work_failures_total[90m]) > 0)
@@ -433,7 +436,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $labels.instance }} cannot move data files to its bucket, or remove objects.'
-          runbook_url: docs/operating/alerts.md#timbalabucketworkfails
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalabucketworkfails'
 
   - name: timbala-scraping
     rules:
@@ -446,8 +449,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} is too late for scrapes, or cannot store them.'
-          runbook_url: docs/operating/alerts.md#timbalascrapeslost
+          summary: '{{ $labels.instance }} is missing scrapes, or cannot store their samples.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalascrapeslost'
 
       - alert: TimbalaDiscoveryFails
         expr: max by (instance, scrape_job) (timbala_scrape_discoveries_failing > 0)
@@ -455,8 +458,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: '{{ $labels.instance }} cannot discover the targets of {{ $labels.scrape_job }}.'
-          runbook_url: docs/operating/alerts.md#timbaladiscoveryfails
+          summary: Service discovery for the job {{ $labels.scrape_job }} is failing on {{ $labels.instance }}.
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbaladiscoveryfails'
 
       - alert: TimbalaTargetsDiffer
         expr: max by (scrape_job) (timbala_scrape_members_differing > 0)
@@ -465,7 +468,7 @@ groups:
           severity: warning
         annotations:
           summary: Members have different targets for {{ $labels.scrape_job }}.
-          runbook_url: docs/operating/alerts.md#timbalatargetsdiffer
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalatargetsdiffer'
 
       - alert: TimbalaOperatorObjectRejected
         expr: max by (kind, object) (timbala_operator_object_rejected)
@@ -473,8 +476,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The {{ $labels.kind }} {{ $labels.object }} has an error, and is not in use.
-          runbook_url: docs/operating/alerts.md#timbalaoperatorobjectrejected
+          summary: The {{ $labels.kind }} {{ $labels.object }} is invalid and is being ignored.
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaoperatorobjectrejected'
 
       - alert: TimbalaOperatorConfigInvalid
         expr: max by (instance) (timbala_operator_config_valid == 0)
@@ -482,5 +485,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The configuration from the Prometheus Operator is missing or broken on {{ $labels.instance }}.
-          runbook_url: docs/operating/alerts.md#timbalaoperatorconfiginvalid
+          summary: The configuration from the Prometheus Operator is missing or invalid on {{ $labels.instance }}.
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaoperatorconfiginvalid'

@@ -6,6 +6,7 @@ import {
   interfacePages,
   logInHandler,
   logOutHandler,
+  manualHandler,
   prometheusPages,
   redirectHandler,
   traceHandler,
@@ -22,9 +23,14 @@ export function pageRoutes(interfaceFiles: InterfaceFiles, { logIn, trace }: Htt
     ...pages.map((name) => route('read', `GET HEAD /${name}`, '', page)),
     ...Object.entries(prometheusPages).map(([path, to]) => route('read', `GET HEAD ${path}`, '', redirectHandler(to))),
     route('read', 'GET HEAD /assets/:file', '', interfaceAssetHandler(interfaceFiles)),
+    route('read', 'GET HEAD /docs', '', redirectHandler('docs/')),
+    // No wildcard: the relative way to the log-in page follows from the depth of a route.
+    ...[':a', ':a/:b', ':a/:b/:c'].map((path) =>
+      route('read', `GET HEAD /docs/${path}`, '', manualHandler(interfaceFiles)),
+    ),
     route('public', 'GET HEAD POST /login', '', logInHandler(logIn)),
     route('public', 'POST /logout', '', logOutHandler(logIn)),
-    route('read', 'GET /api/v1/status/user', 'The user who asks', userHandler(logIn)),
+    route('read', 'GET /api/v1/status/user', 'The current user', userHandler(logIn)),
   ];
   return [
     ...withTenancy('none', common),

@@ -82,7 +82,8 @@ export function ActiveSeries() {
       <p>
         {!hasSeveral && <strong>{`${useOf(first)}${first.limit === undefined ? ', without a limit. ' : '. '}`}</strong>}
         <span class="quiet-text">
-          These had a sample in the last 20 minutes. New and refused ones are those of the last hour.
+          A series is active if it had a sample in the last 20 minutes. New and refused series are counted over the last
+          hour.
           {!isComplete && ' There are more than a node can count.'}
         </span>
       </p>

@@ -56,8 +56,8 @@ export function DeleteDialog({ selector, rangeS, onDeleted, onClose }: DeleteDia
     return (
       <Dialog title="Deleted" onClose={onClose}>
         <p>
-          The samples are hidden from now on. Their space on disk comes back as data files are rewritten; the page
-          Storage shows what is left to do.
+          The samples are hidden from now on. Their disk space is freed when data files are rewritten. The Storage page
+          shows the progress.
         </p>
       </Dialog>
     );
@@ -89,8 +89,7 @@ export function DeleteDialog({ selector, rangeS, onDeleted, onClose }: DeleteDia
       {preview && preview.data.seriesCount > 0 && (
         <>
           <Notice kind="warning" title="This can’t be undone">
-            Graphs, alerts and rules lose these samples at once, on every node. What senders write from now on is stored
-            as usual.
+            Graphs, alerts and rules lose these samples at once, on every node. New samples are stored as usual.
           </Notice>
           <label>
             <input
@@ -133,7 +132,7 @@ function Preview({ preview }: { readonly preview: DeletePreview }) {
         </strong>
       </p>
       <details>
-        <summary>Which</summary>
+        <summary>Matching series</summary>
         <ul>
           {metrics.map(({ metric, seriesCount: ofMetric }) => (
             <li key={metric}>

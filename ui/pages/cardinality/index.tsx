@@ -89,13 +89,13 @@ export default function CardinalityPage() {
       <div class={isLoading ? 'progress' : 'progress progress-done'} aria-hidden="true" />
       {error && <FailureNotice failure={error} />}
       {value && <Annotations warnings={value.warnings} infos={value.infos} />}
-      {!value && !error && <p class="result-empty">Series are being counted …</p>}
+      {!value && !error && <p class="result-empty">Counting series …</p>}
       {value && (
         <div aria-busy={isLoading} class={isLoading ? 'outdated' : ''}>
           <Summary cardinality={value.data} />
           {value.data.seriesCount === 0 ? (
             <p class="result-empty">
-              No series of the last {formatDuration(rangeS)}
+              There are no series in the last {formatDuration(rangeS)}
               {isNarrowed ? ' with these labels' : ''}. A longer range may show some.
             </p>
           ) : (
@@ -138,7 +138,7 @@ function Summary({ cardinality }: { readonly cardinality: Cardinality }) {
           ? 'There were none in the same range of the day before.'
           : `Change since the day before: ${change || 'no more'} series, ${metricsChange || 'no more'} metrics.`}
         {sampledShare < 1 &&
-          ` One series in ${(1 / sampledShare).toLocaleString('en')} was counted, so all numbers are estimates, and small ones rough.`}
+          ` One series in ${(1 / sampledShare).toLocaleString('en')} was counted, so all numbers are estimates, especially small ones.`}
       </span>
     </p>
   );

@@ -10,7 +10,7 @@ import { exampleHosts, type Recipe, recipeOf } from './recipe.ts';
 /** From so many on, one may fail without a refused write. */
 const nodesMin = 3;
 
-const variableMeanings = { ADDRESS: 'the address of that machine', ZONE: 'its zone, which is fixed from then on' };
+const variableMeanings = { ADDRESS: 'the address of that machine', ZONE: 'its zone, which cannot be changed later' };
 
 /** Lines break between the words, not at the hyphens in them. */
 function Command({ words }: { readonly words: readonly string[] }) {
@@ -35,15 +35,15 @@ function Steps({ recipe }: { readonly recipe: Recipe }) {
     <ol>
       {keyCommand && (
         <li>
-          Make a gossip key. It keeps strangers from joining, and makes one log-in valid at all nodes.
+          Create a gossip key. It keeps unauthorized nodes from joining, and makes a login valid on all nodes.
           <Command words={keyCommand} />
         </li>
       )}
       {copiedFiles.length > 0 && (
         <li>
           Copy {listOf(copiedFiles)} to the same paths on each new machine, with the rules, secrets and certificates
-          that they name. Do not copy the data directory. Addresses in the files, and the place of backups, must be
-          right for every machine.
+          that they name. Do not copy the data directory. The addresses in these files must work from every machine, and
+          all machines must share the same backup location.
           {ownFiles.length > 0 && <> Give each machine a certificate and a key of its own: {listOf(ownFiles)}.</>}
         </li>
       )}
@@ -62,10 +62,9 @@ function Steps({ recipe }: { readonly recipe: Recipe }) {
             Restart this node with the same addresses. It keeps its data, and the others get copies.
             <Command words={restart} />
           </li>
-          <li>Wait until this page says that any one node may fail. Until then, queries need this node.</li>
           <li>
-            If this node makes backups, hand them over to the cluster:{' '}
-            <code>timbala backup --to=LOCATION --take-over</code>.
+            Wait until this page says that the cluster survives the loss of one node. Until then, queries need this
+            node.
           </li>
         </>
       )}
@@ -84,14 +83,15 @@ export function AddNodes({ status: { state, members } }: { readonly status: Clus
       <summary>Add nodes</summary>
       <p>
         {isAlone || present.length < nodesMin
-          ? 'With three nodes or more each sample is kept three times: any one of them may fail, and nothing is lost or refused.'
+          ? 'With three or more nodes, each sample is stored three times, so losing one node loses no data and interrupts no writes.'
           : 'A new node takes its share of new samples at once, and is sent its share of the old ones.'}
       </p>
       {error && <FailureNotice failure={error} />}
       {value && <Steps recipe={recipeOf(value.options, value.workingDirectory, peers)} />}
       <p class="quiet-text">
-        Nodes reach each other at ports 7946 (UDP and TCP) and 7947 (TCP). Add two at once if there is one now: two
-        nodes take no writes while one is down. With the Helm chart, raise <code>replicas</code> instead of these steps.
+        Nodes reach each other on ports 7946 (UDP and TCP) and 7947 (TCP). Grow from one node straight to three, because
+        a cluster of two refuses writes while either node is down. With the Helm chart, raise <code>replicas</code>{' '}
+        instead of following these steps.
       </p>
     </details>
   );

@@ -1,6 +1,7 @@
 // What is wrong or under way, the worst first: what happened, what is at risk, what the cluster does about it, and what to do.
 import { roughSpan } from '../../base/spans.ts';
 import type { ShownEvent } from '../../../src/api/status-pages.ts';
+import { withManualLinks } from '../../parts/manual-links.tsx';
 import type { Farewell } from './farewell.tsx';
 
 interface EventsProps {
@@ -10,7 +11,7 @@ interface EventsProps {
 
 export function Events({ events, onFarewell }: EventsProps) {
   return (
-    <section aria-label="Under way" class="cluster-events" aria-live="polite">
+    <section aria-label="In progress" class="cluster-events" aria-live="polite">
       {events.map((event) => {
         const { node } = event;
         return (
@@ -26,7 +27,7 @@ export function Events({ events, onFarewell }: EventsProps) {
             )}
             {event.remedy && (
               <p class="cluster-remedy">
-                {event.remedy}{' '}
+                {withManualLinks(event.remedy)}{' '}
                 {event.advisesRemoval && node && (
                   <button type="button" onClick={() => onFarewell({ kind: 'remove', node })}>
                     Remove …

@@ -39,10 +39,10 @@ export function FarewellDialog({ farewell: { kind, node }, members, onClose, onD
 function Elsewhere({ node, address }: { readonly node: string; readonly address: string | undefined }) {
   return (
     <p>
-      A node is decommissioned by itself.{' '}
+      Decommissioning starts on the node that leaves.{' '}
       {address ? (
         <>
-          Open <a href={address}>the page of {node}</a> and choose the same there.
+          Open <a href={address}>the page of {node}</a> and choose Decommission there.
         </>
       ) : (
         `Open this page at ${node}, or run "timbala cluster decommission" there.`
@@ -90,7 +90,7 @@ function Decision({ kind, node, member, others, onClose, onDone }: DecisionProps
             checked={isForced}
             onChange={({ currentTarget }) => setForced(currentTarget.checked)}
           />
-          {isTooFew ? `Go on with ${staying.length} ${staying.length === 1 ? 'node' : 'nodes'}` : 'Go on all the same'}
+          {isTooFew ? `Continue with ${staying.length} ${staying.length === 1 ? 'node' : 'nodes'}` : 'Continue anyway'}
         </label>
       )}
       {failure && <FailureNotice failure={failure} />}
@@ -101,7 +101,7 @@ function Decision({ kind, node, member, others, onClose, onDone }: DecisionProps
           disabled={isUnderWay || (needsForce && !isForced)}
           onClick={decide}
         >
-          {kind === 'remove' ? 'Remove it for good' : 'Decommission it'}
+          {kind === 'remove' ? 'Remove permanently' : 'Decommission it'}
         </button>
         <button type="button" onClick={onClose}>
           Cancel
@@ -124,26 +124,26 @@ function consequences(
       ? []
       : [
           activesCount < 2
-            ? 'Only one node stays, with the only copy of each sample.'
-            : 'Only two nodes stay: two copies of each sample, and no writes while one of them is down. Add a node first.',
+            ? 'Only one node remains, with the only copy of each sample.'
+            : 'Only two nodes remain. Each sample then has two copies, and writes fail while either node is down. Add a node first.',
         ];
   if (kind === 'remove') {
     return [
-      `${node} is given up for good. What is on its disk never counts again, even if the machine comes back.`,
-      'The other nodes make new copies of its samples. Until they are done, no other node may fail.',
+      `${node} is removed permanently. The data on its disk is never used again, even if the machine comes back.`,
+      'The other nodes make new copies of its samples. Until they are done, the cluster cannot lose another node.',
       ...(away.length > 0
         ? [
-            `${away.join(' and ')} does not respond either. What only these nodes held would be lost: start one of them first.`,
+            `${away.join(' and ')} does not respond either. Samples stored only on these nodes would be lost, so start one of them first.`,
           ]
         : []),
       ...fewer,
     ];
   }
   const storedBytes = member?.report?.vitals?.storedBytes;
-  const size = storedBytes === undefined ? 'all it holds' : `all it holds, ${shortNumber(storedBytes, 'bytes', 3)}`;
+  const size = storedBytes === undefined ? 'all its data' : `all its data, ${shortNumber(storedBytes, 'bytes', 3)}`;
   return [
-    `${node} takes no new samples for itself from now on, and hands over ${size}.`,
-    'Nothing is lost meanwhile. This page shows how far it is.',
+    `${node} stops storing new samples, and hands over ${size}.`,
+    'No data is lost, and this page shows the progress.',
     'When its state is "left", stop it and delete its data directory. Until then, "timbala cluster recommission" cancels this.',
     ...(away.length > 0 ? [`It has to wait for ${away.join(' and ')}, which does not respond.`] : []),
     ...fewer,

@@ -69,7 +69,10 @@ function OtherPages({ status }: { readonly status: ClusterStatus }) {
   });
   if (others.length === 0) return null;
   return (
-    <Notice kind="info" title="What is below was so when this node answered last. Ask another one:">
+    <Notice
+      kind="info"
+      title="This page shows the last response of this node. For the current state, open another node:"
+    >
       <ul class="cluster-others">
         {others.map(([name, address]) => (
           <li key={name}>

@@ -22,12 +22,12 @@ const figures: readonly (readonly [
   ['Samples/s', (each) => perSecond(each.samplesPerMinute), ({ samplesPerMinute = 0 }) => samplesPerMinute],
   ['Queries/s', (each) => perSecond(each.queriesPerMinute), ({ queriesPerMinute = 0 }) => queriesPerMinute],
   ['Memory', ({ residentBytes }) => bytes(residentBytes), ({ residentBytes }) => residentBytes],
-  ['Up for', ({ startedMs }) => roughSpan(nodeNowMs() - startedMs), ({ startedMs }) => -startedMs],
+  ['Uptime', ({ startedMs }) => roughSpan(nodeNowMs() - startedMs), ({ startedMs }) => -startedMs],
 ];
 
 const presences = {
   here: '',
-  starting: ', reads its WAL',
+  starting: ', replaying its WAL',
   behind: ', cannot save the cluster state',
   away: '',
 } as const;
@@ -104,7 +104,7 @@ export function MemberTable({ members, onFarewell }: MemberTableProps) {
   const present = members.filter(isMember);
   const gone = members.filter((member) => !isMember(member));
   const actions: Column<ShownMember> = {
-    title: 'Take out',
+    title: 'Actions',
     cell: ({ name, state, presence, seemsUp }) =>
       presence === 'away'
         ? !seemsUp && (
@@ -125,7 +125,7 @@ export function MemberTable({ members, onFarewell }: MemberTableProps) {
       <Table label="Nodes" columns={[...columns, actions]} rows={present} rowKey={({ name }) => name} />
       {gone.length > 0 && (
         <p class="quiet-text cluster-gone">
-          No longer part of it: {gone.map(({ name, state }) => `${name} (${state})`).join(', ')}
+          Former members: {gone.map(({ name, state }) => `${name} (${state})`).join(', ')}
         </p>
       )}
     </section>

@@ -47,9 +47,7 @@ export function MetricList() {
       {!names && !error && <p class="result-empty">Loading …</p>}
       {names && count === 0 && (
         <p class="result-empty">
-          {search === ''
-            ? 'No metrics are stored yet.'
-            : 'No name contains all of these words. Fewer letters find more.'}
+          {search === '' ? 'No metrics are stored yet.' : 'No name contains all of these words. Try a shorter search.'}
         </p>
       )}
       <ul class="metric-list">
@@ -68,7 +66,9 @@ export function MetricList() {
       </ul>
       {end}
       {count > found.length && drawnCount >= found.length && (
-        <p class="result-empty">The first {shownMax.toLocaleString('en')} are shown. More letters find others.</p>
+        <p class="result-empty">
+          The first {shownMax.toLocaleString('en')} are shown. Refine the search to find others.
+        </p>
       )}
     </>
   );

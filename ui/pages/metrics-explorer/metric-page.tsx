@@ -52,7 +52,7 @@ export function MetricPage({ name }: { readonly name: string }) {
       <p class="quiet-text">
         {metadata
           ? `${[metadata.type, metadata.unit].filter(Boolean).join(', ')}: ${metadata.help}`
-          : 'No type or help was sent since the node has started.'}
+          : 'No type or help text has been received for this metric.'}
       </p>
       {error && <FailureNotice failure={error} />}
       {value && !value.isCut && <Annotations warnings={value.warnings} infos={[]} />}
@@ -70,7 +70,9 @@ export function MetricPage({ name }: { readonly name: string }) {
         </>
       )}
       {value?.seriesCount === 0 && (
-        <p class="result-empty">No series of the last {formatDuration(rangeS)}. A longer range may show some.</p>
+        <p class="result-empty">
+          There are no series in the last {formatDuration(rangeS)}. A longer range may show some.
+        </p>
       )}
       {value && (
         <LabelTable
@@ -150,8 +152,8 @@ function LabelTable({ labels, filters, onToggle, seriesCount, isCut }: LabelTabl
     <section class="metric-labels">
       <h2>Labels</h2>
       <p class="quiet-text">
-        {isCut ? `Of the first ${count} series; there are more.` : `Of ${count} series.`} Choose a value to see its
-        series alone.
+        {isCut ? `Based on the first ${count} series; there are more.` : `Based on ${count} series.`} Choose a value to
+        see only its series.
       </p>
       <dl>
         {labels.map(({ name, values }) => (

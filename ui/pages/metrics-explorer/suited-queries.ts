@@ -51,8 +51,8 @@ export function suitedQueries({ name, metadata, seriesCount, filters, splitBy }:
     const grouping = labels.length === 0 ? '' : ` by (${labels.join(', ')})`;
     const quantile = (each: number): string => `histogram_quantile(${each}, sum${grouping} (rate(${selector}[5m])))`;
     return splitBy === ''
-      ? { title: 'Half, 90 % and 99 % of the observations were below', expressions: quantiles.map(quantile), unit }
-      : { title: `99 % of the observations were below${split}`, expressions: [limited(quantile(0.99))], unit };
+      ? { title: '50th, 90th and 99th percentiles', expressions: quantiles.map(quantile), unit }
+      : { title: `99th percentile${split}`, expressions: [limited(quantile(0.99))], unit };
   }
   const isSummed = splitBy !== '' || seriesCount > linesMax;
   if (kind === 'counter') {
@@ -60,7 +60,7 @@ export function suitedQueries({ name, metadata, seriesCount, filters, splitBy }:
     const expression = isSummed ? limited(`sum${by} (${rate})`) : rate;
     // Seconds in a second are a share.
     return {
-      title: `Increase per second${isSummed ? ', summed up' : ''}${split}`,
+      title: `Increase per second${isSummed ? ', summed' : ''}${split}`,
       expressions: [expression],
       unit: unit === 'seconds' ? '' : unit,
     };
@@ -68,7 +68,7 @@ export function suitedQueries({ name, metadata, seriesCount, filters, splitBy }:
   if (!isSummed) return { title: 'Value', expressions: [selector], unit };
   if (splitBy !== '') return { title: `Average${split}`, expressions: [limited(`avg${by} (${selector})`)], unit };
   return {
-    title: 'Largest, average and smallest value',
+    title: 'Maximum, average and minimum',
     expressions: ['max', 'avg', 'min'].map((operator) => `${operator} (${selector})`),
     unit,
   };

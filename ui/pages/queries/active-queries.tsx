@@ -75,7 +75,7 @@ export function ActiveQueries() {
 function countText({ activeCount, waitingCount, queries }: ActiveData): string {
   const count = activeCount + waitingCount;
   if (count === 0) return 'None at the moment.';
-  const waiting = waitingCount > 0 ? `, ${waitingCount.toLocaleString('en')} waiting for their turn` : '';
+  const waiting = waitingCount > 0 ? `, ${waitingCount.toLocaleString('en')} queued` : '';
   const listed = queries.filter(({ isOver }) => !isOver).length;
   const cut = listed < count ? `; the first ${listed} are listed` : '';
   return `${activeCount.toLocaleString('en')} running${waiting}${cut}.`;
@@ -100,7 +100,7 @@ const columnsWith = (end: (query: ActiveQuery) => Promise<void>): readonly Colum
     isNumber: true,
   },
   {
-    title: 'End',
+    title: 'Cancel',
     cell: (query) => <EndButton state={query.isOver ? 'over' : query.state} onEnd={() => end(query)} />,
     isNumber: true,
   },

@@ -40,7 +40,7 @@ export function AskedQueryText({ asked, sender, startTime }: AskedQueryTextProps
             </Link>
           </>
         )}
-        {asked.isTruncated && ' · longer than is kept'}
+        {asked.isTruncated && ' · truncated'}
       </p>
     </div>
   );

@@ -25,7 +25,7 @@ export function EndButton({ state, onEnd }: EndButtonProps) {
     setIsSent(true);
     void onEnd().finally(() => setIsSent(false));
   };
-  const text = state === 'over' ? 'Ended' : isDone ? 'Ending …' : isAsking ? 'Really end?' : 'End';
+  const text = state === 'over' ? 'Cancelled' : isDone ? 'Cancelling …' : isAsking ? 'Really cancel?' : 'Cancel';
   return (
     // Not `disabled`, which would take the focus away.
     <button type="button" class={`end-button ${isAsking ? 'end-asking' : ''}`} aria-disabled={isDone} onClick={press}>

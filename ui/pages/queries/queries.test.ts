@@ -7,7 +7,7 @@ const endS = Date.UTC(2026, 11, 20, 20) / 1000;
 
 test('a call is told in words, whatever its parameters are', () => {
   const range = { query: 'up', start: String(endS - 5_400), end: '2026-12-20T20:00:00Z', step: '15' };
-  assert.equal(describeCall({ endpoint: 'query_range', params: range }), 'over 1h30m, a value every 15s');
+  assert.equal(describeCall({ endpoint: 'query_range', params: range }), 'over 1h30m, step 15s');
   assert.equal(describeCall({ endpoint: 'query_range', params: { start: 'x', step: '' } }), 'a range');
   assert.equal(describeCall({ endpoint: 'label_values', params: { name: 'job' } }), 'values of the label job');
 });

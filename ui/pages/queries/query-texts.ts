@@ -31,15 +31,15 @@ export interface AskedQuery {
 export const expressionOf = ({ query, 'match[]': selectors = [] }: QueryParams): string =>
   query ?? selectors.join(' or ');
 
-/** `1h, a value every 15s`; of other calls, what they list. */
+/** `1h, step 15s`; of other calls, what they list. */
 export function describeCall({ endpoint, params }: AskedQuery): string {
-  if (endpoint === 'query') return 'at one time';
+  if (endpoint === 'query') return 'instant query';
   if (endpoint === 'label_values') return `values of the label ${params.name ?? ''}`;
-  if (endpoint === 'labels') return 'names of labels';
+  if (endpoint === 'labels') return 'label names';
   if (endpoint !== 'query_range') return endpoint;
   const rangeS = rangeOf(params);
   const stepS = parseDuration(params.step ?? '');
-  const step = stepS === undefined ? '' : `, a value every ${formatDuration(stepS)}`;
+  const step = stepS === undefined ? '' : `, step ${formatDuration(stepS)}`;
   return rangeS === undefined ? `a range${step}` : `over ${formatDuration(rangeS)}${step}`;
 }
 

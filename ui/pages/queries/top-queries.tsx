@@ -42,13 +42,13 @@ export function TopQueries() {
   );
   return (
     <section class="queries-section">
-      <h2>Slowest of the last hour</h2>
+      <h2>Slowest in the last hour</h2>
       {error && <FailureNotice failure={error} />}
       {!value && !error && <p class="result-empty">Loading …</p>}
       {value && (
         <>
           <p class="quiet-text">
-            {value.queries.length === 0 ? 'No queries' : 'By expression, each with its longest run;'} since{' '}
+            {value.queries.length === 0 ? 'No queries' : 'Each expression is listed with its longest run'} since{' '}
             {formatTime(Date.parse(value.since), zone.value).slice(11, 16)}.
           </p>
           {value.queries.length > 0 && (
@@ -91,7 +91,7 @@ const columnsWith = (show: (query: TopQuery) => void): readonly Column<TopQuery>
     isNumber: true,
   },
   {
-    title: 'In all',
+    title: 'Total',
     cell: ({ evalTotalTime }) => timeText(evalTotalTime),
     compare: (a, b) => a.evalTotalTime - b.evalTotalTime,
     isNumber: true,

@@ -26,9 +26,9 @@ export function WayDialog({ query, onClose }: WayDialogProps) {
         <code>{visible(expressionOf(query.params))}</code>
         {value && <Way spans={value.spans} />}
         {error?.type === 'not_found' ? (
-          <Notice kind="info" title="Not kept any more">
-            The node keeps the traces of its last thousand requests. For a new one, open the query on the page Query,
-            and choose Explain.
+          <Notice kind="info" title="This trace is no longer available">
+            The node keeps the traces of its last thousand requests. For a new one, open the query on the Query page and
+            choose Explain.
           </Notice>
         ) : (
           error && <FailureNotice failure={error} />

@@ -13,6 +13,12 @@ test('links of Prometheus 2 and 3 are understood', () => {
     endMs: Date.UTC(2026, 11, 19, 18),
     stepS: 30,
   });
+  assert.deepEqual(
+    ['stacked=1', 'display_mode=stacked', 'stacked=0', 'display_mode=lines'].map(
+      (part) => readAddress(`g0.${part}`).isStacked,
+    ),
+    [true, true, undefined, undefined],
+  );
   // As alerts carry it.
   assert.equal(readAddress('g0.expr=up+%3D%3D+0&g0.tab=1').view, 'table');
   assert.equal(readAddress('g0.expr=up+%3D%3D+0&g0.tab=1').expressions[0], 'up == 0');
@@ -30,6 +36,7 @@ test('an address means what it was made of', () => {
     rangeS: 5_400,
     endMs: Date.UTC(2026, 0, 2, 3, 4, 5),
     stepS: 15,
+    isStacked: true,
   };
   assert.deepEqual(readAddress(writeAddress(state)), state);
   const now = { ...state, endMs: undefined, stepS: undefined };

@@ -11,6 +11,7 @@ export interface QueryState {
   readonly endMs: number | undefined;
   /** Undefined: chosen by the range. */
   readonly stepS: number | undefined;
+  readonly isStacked?: boolean;
 }
 
 export const rangeDefaultS = 3_600;
@@ -32,11 +33,12 @@ export function readAddress(search: string): QueryState {
     rangeS: parseDuration(first('range_input')) ?? rangeDefaultS,
     endMs: parseTime(first('end_input') || first('moment_input'), 'utc'),
     stepS: parseDuration(isFixedStep ? first('res_step') : first('step_input')),
+    ...((first('display_mode') === 'stacked' || first('stacked') === '1') && { isStacked: true }),
   };
 }
 
 /** The part of the address behind `?`. */
-export function writeAddress({ expressions, view, rangeS, endMs, stepS }: QueryState): string {
+export function writeAddress({ expressions, view, rangeS, endMs, stepS, isStacked }: QueryState): string {
   const parameters = new URLSearchParams();
   for (const [index, expression] of expressions.entries()) {
     parameters.set(`g${index}.expr`, expression);
@@ -44,6 +46,7 @@ export function writeAddress({ expressions, view, rangeS, endMs, stepS }: QueryS
     parameters.set(`g${index}.range_input`, formatDuration(rangeS));
     if (endMs !== undefined) parameters.set(`g${index}.end_input`, formatTime(endMs, 'utc'));
     if (stepS !== undefined) parameters.set(`g${index}.step_input`, String(stepS));
+    if (isStacked) parameters.set(`g${index}.display_mode`, 'stacked');
   }
   return parameters.toString();
 }

@@ -35,11 +35,10 @@ export function Connect({ asked }: { readonly asked: string }) {
   return (
     <section class="connect">
       <h2>Store your metrics here</h2>
-      <p>So far this node has its own metrics only. Add this to the settings of a Prometheus, and reload it:</p>
+      <p>So far, this node stores only its own metrics. Add this to your Prometheus configuration and reload it:</p>
       <TextToCopy text={settings} />
       <p>
-        In Grafana, add a data source of the type <em>Prometheus</em> with the address{' '}
-        <code>{nodeUrl.href.replace(/\/$/, '')}</code>.
+        In Grafana, add a <em>Prometheus</em> data source with the URL <code>{nodeUrl.href.replace(/\/$/, '')}</code>.
       </p>
     </section>
   );

@@ -104,7 +104,7 @@ function Explanation({ explained }: { readonly explained: Explained }) {
                 <th
                   scope="col"
                   class="number extra"
-                  title="Samples that were not read, because hourly rollups stood for them"
+                  title="Samples that were not read, because hourly rollups were used instead"
                 >
                   From rollups
                 </th>
@@ -164,7 +164,7 @@ function Alone({ side, series, examples }: Unmatched & { readonly side: 'left' |
   if (series === 0) return null;
   return (
     <>
-      <p>{`${series.toLocaleString('en')} on the ${side} without a partner${series > examples.length ? ', such as' : ''}:`}</p>
+      <p>{`${series.toLocaleString('en')} on the ${side} without a match${series > examples.length ? ', such as' : ''}:`}</p>
       <ul>
         {examples.map((labels) => (
           <li key={selectorOf(labels)}>

@@ -4,13 +4,14 @@ import { NothingFound } from './nothing-found.tsx';
 import type { ViewProps } from './view-props.ts';
 
 export function GraphView({ state, isExample, ...others }: ViewProps) {
-  const { expressions, rangeS, endMs, stepS } = state;
+  const { expressions, rangeS, endMs, stepS, isStacked = false } = state;
   return (
     <QueryGraph
       expressions={expressions}
       rangeS={rangeS}
       endMs={endMs}
       stepS={stepS}
+      isStacked={isStacked}
       startsWithData={isExample}
       empty={<NothingFound expressions={expressions} />}
       {...others}

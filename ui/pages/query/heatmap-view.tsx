@@ -23,7 +23,7 @@ export default function HeatmapView({ state, runsCount, refreshMs }: ViewProps) 
     <Result
       loaded={loaded}
       summary={({ outcomes }) => countOf(seriesCount(outcomes), 'series')}
-      detail={({ frame }) => `with a value each ${formatDuration(frame.stepS)}`}
+      detail={({ frame }) => `with a step of ${formatDuration(frame.stepS)}`}
       empty={<NothingFound expressions={expressions} />}
       samplesOf={samplesOf}
     >
@@ -39,8 +39,8 @@ export default function HeatmapView({ state, runsCount, refreshMs }: ViewProps) 
                 </h2>
               )}
               {rows.length === 0 ? (
-                <Notice kind="info" title="No buckets of a histogram">
-                  A heatmap is made of series with the label le, such as those of sum by (le) (rate(…_bucket[5m])).
+                <Notice kind="info" title="The result has no histogram buckets">
+                  A heatmap needs series with an le label, such as those of sum by (le) (rate(…_bucket[5m])).
                 </Notice>
               ) : (
                 <Heatmap label={`Heatmap of ${expression}`} timesS={timesS} rows={rows} unit={unitWithin(expression)} />

@@ -56,7 +56,17 @@ export default function QueryPage() {
             </button>
           ))}
         </div>
-        <RangeControls state={state} isLive={isLive} onLive={setIsLive} onChange={change} />
+        <RangeControls state={state} isLive={isLive} onLive={setIsLive} onChange={change}>
+          {viewOf(state.view).id === 'graph' && (
+            <button
+              type="button"
+              aria-pressed={state.isStacked ?? false}
+              onClick={() => change({ isStacked: !state.isStacked })}
+            >
+              Stacked
+            </button>
+          )}
+        </RangeControls>
       </div>
       <Content
         state={state}

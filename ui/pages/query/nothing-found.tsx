@@ -56,11 +56,12 @@ export function NothingFound({ expressions, instantMs }: NothingFoundProps) {
         </p>
       ))}
       {unknown?.length === 0 && instantMs === undefined && (
-        <p>There is no result in this range of time. A longer range may have one.</p>
+        <p>There is no result in this time range. A longer range may have one.</p>
       )}
       {unknown?.length === 0 && instantMs !== undefined && (
         <p>
-          The table asks for one instant, {zonedTime(instantMs, zone.value)}. Series that ended before it are not shown.{' '}
+          The table shows an instant query at {zonedTime(instantMs, zone.value)}. Series that ended before it are not
+          shown.{' '}
           <button type="button" class="link" onClick={showGraph}>
             Show the whole range
           </button>

@@ -1,4 +1,5 @@
 // Which time the results are of: how long, until when, in which steps.
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { nodeNowMs } from '../../base/node-api.ts';
 import { zone } from '../../base/settings.ts';
@@ -14,11 +15,13 @@ const rangesS = [
 interface RangeControlsProps {
   readonly state: QueryState;
   readonly isLive: boolean;
+  /** Controls of the view, which share the row. */
+  readonly children: ComponentChildren;
   readonly onLive: (isLive: boolean) => void;
   readonly onChange: (part: Partial<QueryState>) => void;
 }
 
-export function RangeControls({ state, isLive, onLive, onChange }: RangeControlsProps) {
+export function RangeControls({ state, isLive, onLive, onChange, children }: RangeControlsProps) {
   const { rangeS, endMs, stepS } = state;
   const [isChoosing, setIsChoosing] = useState(false);
   const choices = [...new Set([...rangesS, rangeS])].sort((a, b) => a - b);
@@ -68,7 +71,7 @@ export function RangeControls({ state, isLive, onLive, onChange }: RangeControls
         </button>
       </div>
       {endMs === undefined ? (
-        <button type="button" aria-pressed={isLive} title="Ask again as time goes on" onClick={() => onLive(!isLive)}>
+        <button type="button" aria-pressed={isLive} title="Refresh automatically" onClick={() => onLive(!isLive)}>
           Live
         </button>
       ) : (
@@ -77,6 +80,7 @@ export function RangeControls({ state, isLive, onLive, onChange }: RangeControls
         </button>
       )}
       <StepInput stepS={stepS} rangeS={rangeS} onChange={(chosenS) => onChange({ stepS: chosenS })} />
+      {children}
       {isChoosing && <RangeDialog state={state} onChange={onChange} onClose={() => setIsChoosing(false)} />}
     </div>
   );
@@ -100,7 +104,9 @@ function StepInput({ stepS, rangeS, onChange }: StepInputProps) {
           const { value } = currentTarget;
           const chosenS = parseDuration(value);
           const isWrong = value.trim() !== '' && chosenS === undefined;
-          currentTarget.setCustomValidity(isWrong ? 'A time such as 30s or 5m; empty: chosen by the range' : '');
+          currentTarget.setCustomValidity(
+            isWrong ? 'Enter a duration such as 30s or 5m, or leave it empty for an automatic step' : '',
+          );
           currentTarget.reportValidity();
           if (!isWrong) onChange(chosenS);
         }}
@@ -141,8 +147,8 @@ function RangeDialog({ state: { rangeS, endMs }, onChange, onClose }: RangeDialo
         </label>
         <p class="quiet-text" role="status">
           {isRight
-            ? `Times are ${zoneName(zone.value, shownEndMs)}, if they name no other zone.`
-            : 'Two times such as 2026-12-31 18:30, the earlier one first; the second may be now.'}
+            ? `Times are in ${zoneName(zone.value, shownEndMs)}, unless you specify another time zone.`
+            : 'Enter two times such as 2026-12-31 18:30, the earlier one first. The end can also be "now".'}
         </p>
         <button class="primary" disabled={!isRight}>
           Show

@@ -66,7 +66,7 @@ const seriesColumn: Column<Row> = {
 };
 
 const nodesColumn: Column<Row> = {
-  title: 'Kept by',
+  title: 'Stored on',
   cell: ({ nodes }) => nodes,
   compare: (a, b) => (a.nodes < b.nodes ? -1 : 1),
   isExtra: true,
@@ -89,7 +89,7 @@ const columns: readonly Column<Row>[] = [
   },
   seriesColumn,
   {
-    title: 'After',
+    title: 'Interval',
     cell: ({ afterMs }) => (afterMs === undefined ? '' : `${afterMs / 1000} s`),
     compare: (a, b) => (a.afterMs ?? 0) - (b.afterMs ?? 0),
     isNumber: true,
@@ -160,7 +160,7 @@ function Samples({ selector, state, runsCount, refreshMs }: ViewProps & { readon
       {({ frame: { rows, common, isOne } }) => (
         <>
           <p class="raw-common">
-            {isOne ? '' : 'All: '}
+            {isOne ? '' : 'Common labels: '}
             <SeriesName labels={common} />
           </p>
           <Table

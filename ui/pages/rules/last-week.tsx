@@ -77,7 +77,7 @@ export function LastWeek({ rule, group }: { readonly rule: ShownAlertingRule; re
       isNumber: true,
     },
     {
-      title: 'In all',
+      title: 'Total',
       cell: (row) => formatDuration(firedS(row)),
       compare: (a, b) => firedS(a) - firedS(b),
       isNumber: true,

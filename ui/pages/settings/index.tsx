@@ -1,4 +1,5 @@
-// The settings in force on this node: limits, drops, retention, backups and the bucket, each with where it comes from and how to change it.
+// The settings in force on this node: its configuration, and then limits, drops, retention, backups and the bucket, each with
+// where it comes from and how to change it.
 import { Link } from 'wouter-preact';
 import type { SettingGroup, SettingsPage, ShownSetting } from '../../../src/api/settings-pages.ts';
 import { useLoaded } from '../../base/loaded.ts';
@@ -6,18 +7,28 @@ import { ask } from '../../base/node-api.ts';
 import { visible } from '../../base/series.ts';
 import { FailureNotice, Notice } from '../../parts/notice.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
+import { withManualLinks } from '../../parts/manual-links.tsx';
+import { Alertmanagers, Configuration } from './configuration.tsx';
 
 const refreshMs = 5_000;
 
 const groups = [
-  { key: 'limits', title: 'Limits', about: 'At a limit, new series are refused. Existing series still take samples.' },
+  {
+    key: 'limits',
+    title: 'Limits',
+    about: 'When a limit is reached, new series are refused. Existing series still accept samples.',
+  },
   {
     key: 'drops',
     title: 'Drops',
     about: 'Samples of these series are discarded when they arrive.',
     none: 'No series are dropped.',
   },
-  { key: 'retention', title: 'Retention', about: 'How long samples are kept. The shortest time that applies counts.' },
+  {
+    key: 'retention',
+    title: 'Retention',
+    about: 'How long samples are kept. If several periods apply, the shortest one wins.',
+  },
   {
     key: 'backups',
     title: 'Backups',
@@ -42,16 +53,18 @@ export default function Settings() {
     <div class="settings">
       <h1>Settings</h1>
       <p class="quiet-text settings-subject">
-        What is in force on the node that serves this page. The page <Link href="/status">Status</Link> lists all its
-        options.
+        These settings are in effect on the node that serves this page. The <Link href="/status#options">Status</Link>{' '}
+        page lists its flags.
       </p>
       {error && <FailureNotice failure={error} />}
       {!value && !error && <p class="result-empty">Loading …</p>}
       {value?.mistake && (
-        <Notice kind="error" title="The configuration file has a mistake, so the settings below may differ from it">
-          <p class="notice-text">{value.mistake}</p>
+        <Notice kind="error" title="The configuration file has an error, so the settings below may differ from it">
+          <p class="notice-text">{withManualLinks(value.mistake)}</p>
         </Notice>
       )}
+      {value && <Configuration file={value.file} refreshMs={refreshMs} />}
+      {value && <Alertmanagers refreshMs={refreshMs} />}
       {value && groups.map(({ key, ...texts }) => <Group key={key} group={value[key]} {...texts} />)}
     </div>
   );
@@ -65,7 +78,7 @@ function Origin({ setting: { source, place } }: { readonly setting: ShownSetting
       <>
         {place === null
           ? '--retention of an earlier start, or of another member'
-          : `${place.startsWith('--') ? 'option' : 'variable'} ${place}`}
+          : `${place.startsWith('--') ? 'flag' : 'variable'} ${place}`}
       </>
     );
   return <bdi>{place ?? 'the file of another member, or an earlier file of this node'}</bdi>;
@@ -94,7 +107,7 @@ const columns: readonly Column<ShownSetting>[] = [
     ),
     text: ({ value }) => value,
   },
-  { title: 'Comes from', cell: (setting) => <Origin setting={setting} />, isExtra: true },
+  { title: 'Source', cell: (setting) => <Origin setting={setting} />, isExtra: true },
 ];
 
 interface GroupProps {
@@ -115,7 +128,9 @@ function Group({ title, about, none, group: { settings, change } }: GroupProps) 
       )}
       <p class="settings-change">
         <strong>To change:</strong>{' '}
-        {change.split('`').map((text, index) => (index % 2 === 0 ? text : <code key={index}>{text}</code>))}
+        {change
+          .split('`')
+          .map((text, index) => (index % 2 === 0 ? withManualLinks(text) : <code key={index}>{text}</code>))}
       </p>
     </section>
   );

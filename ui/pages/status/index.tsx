@@ -15,6 +15,7 @@ import { FailureNotice, Notice } from '../../parts/notice.tsx';
 import { ProblemList } from '../../parts/problem-list.tsx';
 import { Table } from '../../parts/table.tsx';
 import type { NodeStatusPage, OptionStatus } from '../../../src/api/status-pages.ts';
+import { withManualLinks } from '../../parts/manual-links.tsx';
 
 const refreshMs = 5_000;
 const bytes = (count: number): string => shortNumber(count, 'bytes', 3);
@@ -78,7 +79,7 @@ function Problems() {
       {earlierNodes.length > 0 && (
         <div class="problem-list">
           <Notice kind="info" title={`The problems of ${earlierNodes.join(', ')} are not listed here`}>
-            A member that runs an earlier release shows them only on its own page Status.
+            A member that runs an earlier release shows them only on its own Status page.
           </Notice>
         </div>
       )}
@@ -91,9 +92,9 @@ function Facts({ status }: { readonly status: NodeStatusPage }) {
   const facts: readonly (readonly [title: string, text: string, detail?: string])[] = [
     ['Timbala', version],
     ['Node.js', runtimeVersion.replace(/^v/, '')],
-    ['Answers like Prometheus', prometheusVersion],
-    ['Host', hostName, `${processorsCount} ${processorsCount === 1 ? 'processor' : 'processors'}`],
-    ['Up for', roughSpan(nowMs - startedMs), `since ${formatTime(startedMs, zone.value)}`],
+    ['Compatible with Prometheus', prometheusVersion],
+    ['Host', hostName, `${processorsCount} ${processorsCount === 1 ? 'CPU' : 'CPUs'}`],
+    ['Uptime', roughSpan(nowMs - startedMs), `since ${formatTime(startedMs, zone.value)}`],
   ];
   return (
     <dl class="status-facts">
@@ -125,7 +126,7 @@ function Memory({ status: { memory } }: { readonly status: NodeStatusPage }) {
   return (
     <Section title="Memory">
       <p>
-        {bytes(residentBytes)} of {bytes(limitBytes)} that this node may use
+        This node uses {bytes(residentBytes)} of its {bytes(limitBytes)} memory limit.
       </p>
       <div class="status-bar" aria-hidden="true">
         {uses.map(([use, , each]) => (
@@ -146,9 +147,9 @@ function Memory({ status: { memory } }: { readonly status: NodeStatusPage }) {
 
 const optionColumns = [
   {
-    title: 'Option',
+    title: 'Flag',
     cell: ({ name, variable }: OptionStatus) => (
-      <code class="status-option" title={`or the variable ${variable}`}>
+      <code class="status-option" title={`Environment variable: ${variable}`}>
         --{name}
       </code>
     ),
@@ -156,11 +157,15 @@ const optionColumns = [
   },
   {
     title: 'Value',
-    cell: ({ value }: OptionStatus) =>
-      value === '' ? <span class="quiet-text">not given</span> : <code>{value}</code>,
+    cell: ({ value }: OptionStatus) => (value === '' ? <span class="quiet-text">not set</span> : <code>{value}</code>),
     text: ({ value }: OptionStatus) => value,
   },
-  { title: 'Meaning', cell: ({ help }: OptionStatus) => help, text: ({ help }: OptionStatus) => help, isExtra: true },
+  {
+    title: 'Description',
+    cell: ({ help }: OptionStatus) => withManualLinks(help),
+    text: ({ help }: OptionStatus) => help,
+    isExtra: true,
+  },
 ];
 
 function Options({ options }: { readonly options: readonly OptionStatus[] }) {
@@ -174,15 +179,15 @@ function Options({ options }: { readonly options: readonly OptionStatus[] }) {
   }, []);
   return (
     <div id="options" ref={place}>
-      <Section title="Options that differ from their defaults">
+      <Section title="Flags that differ from their defaults">
         {given.length === 0 ? (
           <p class="quiet-text">None.</p>
         ) : (
-          <Table label="Options that differ from their defaults" columns={optionColumns} rows={given} rowKey={rowKey} />
+          <Table label="Flags that differ from their defaults" columns={optionColumns} rows={given} rowKey={rowKey} />
         )}
         <details class="status-defaults">
           <summary>{defaults.length} at their defaults</summary>
-          <Table label="Options at their defaults" columns={optionColumns} rows={defaults} rowKey={rowKey} />
+          <Table label="Flags at their defaults" columns={optionColumns} rows={defaults} rowKey={rowKey} />
         </details>
       </Section>
     </div>
@@ -191,18 +196,18 @@ function Options({ options }: { readonly options: readonly OptionStatus[] }) {
 
 function Capacity({ status: { limits } }: { readonly status: NodeStatusPage }) {
   const rows: readonly (readonly [what: string, limit: string, beyond: string])[] = [
-    ['Running queries', limits.queriesActive.toLocaleString('en'), 'others wait'],
+    ['Running queries', limits.queriesActive.toLocaleString('en'), 'queued'],
     ['Waiting queries', limits.queriesWaiting.toLocaleString('en'), 'refused (503)'],
-    ['Time of a query', roughSpan(limits.queryMs), 'ended (503)'],
-    ['Results of a query in memory', bytes(limits.queryBytes), 'ended (422)'],
+    ['Query duration', roughSpan(limits.queryMs), 'aborted (503)'],
+    ['Memory per query', bytes(limits.queryBytes), 'aborted (422)'],
     [
-      `Results of all queries of a worker (workers: ${limits.queryWorkers})`,
+      `Memory per query worker (workers: ${limits.queryWorkers})`,
       bytes(limits.queryWorkerBytes),
-      'the one that asks for more is ended (422)',
+      'the query that needs more is aborted (422)',
     ],
-    ['A write, compressed', bytes(limits.writeBytes), 'refused (413)'],
-    ['A write, decompressed', bytes(limits.writeDecodedBytes), 'refused (413)'],
-    ['Running writes', bytes(limits.writesBytes), 'refused (503), and sent again'],
+    ['Write request, compressed', bytes(limits.writeBytes), 'refused (413)'],
+    ['Write request, decompressed', bytes(limits.writeDecodedBytes), 'refused (413)'],
+    ['Running writes', bytes(limits.writesBytes), 'refused (503), and the sender retries'],
     ['Other running requests', bytes(limits.formsBytes), 'refused (503)'],
     ['Recent samples in memory', bytes(limits.headsBytes), 'written to data files earlier'],
   ];
@@ -210,15 +215,14 @@ function Capacity({ status: { limits } }: { readonly status: NodeStatusPage }) {
     <div class="status-capacity">
       <Section title="Capacity">
         <p class="quiet-text">
-          Most of these follow from the memory that the node may use (--memory). Your limits of series are on the page{' '}
-          <Link href="/settings">Settings</Link>.
+          Most of these limits depend on --memory. Series limits are on the <Link href="/settings">Settings</Link> page.
         </p>
         <Table
           label="Capacity"
           columns={[
-            { title: 'What', cell: ([what]) => what },
-            { title: 'At most', cell: ([, limit]) => limit, isNumber: true },
-            { title: 'Above that', cell: ([, , beyond]) => beyond },
+            { title: 'Resource', cell: ([what]) => what },
+            { title: 'Limit', cell: ([, limit]) => limit, isNumber: true },
+            { title: 'When exceeded', cell: ([, , beyond]) => beyond },
           ]}
           rows={rows}
           rowKey={([what]) => what}

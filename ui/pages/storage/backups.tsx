@@ -13,7 +13,7 @@ export function Backups({ backups, nowMs }: { readonly backups: ShownBackups | n
   if (!backups) {
     return (
       <p class="quiet-text">
-        This node makes none. Run <code>timbala backup</code>, or give it a schedule: see{' '}
+        This node makes no scheduled backups. Run <code>timbala backup</code>, or configure a schedule as described in{' '}
         <Link href="/settings">Settings</Link>.
       </p>
     );

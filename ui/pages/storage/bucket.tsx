@@ -12,7 +12,7 @@ export function Bucket({ bucket }: { readonly bucket: ShownBucket | null }) {
   if (!bucket) {
     return (
       <p class="quiet-text">
-        All samples are on this disk. Old ones can move to a bucket: see <Link href="/settings">Settings</Link>.
+        All samples are on this disk. To move old samples to object storage, see <Link href="/settings">Settings</Link>.
       </p>
     );
   }
@@ -31,27 +31,28 @@ export function Bucket({ bucket }: { readonly bucket: ShownBucket | null }) {
     ],
   ];
   if (leavingBytes > 0) figures.push(['Waiting to move', size(leavingBytes), 'new data files wait for an hour']);
-  if (returningBytes > 0) figures.push(['Coming back', size(returningBytes), 'the newest first']);
+  if (returningBytes > 0) figures.push(['Moving back to disk', size(returningBytes), 'the newest first']);
   return (
     <>
       {state === 'away' && (
-        <Notice kind="error" title="The bucket can't be read: answers about old samples have a warning">
+        <Notice kind="error" title="The bucket can't be read, so queries for old samples return a warning">
           {reason}
         </Notice>
       )}
       {state === 'failing' && (
-        <Notice kind="warning" title="Work on the bucket has failed, and is tried again">
+        <Notice kind="warning" title="A bucket operation failed and will be retried">
           {reason}
         </Notice>
       )}
       {place !== null && (
         <p class="quiet-text">
           <bdi>{place}</bdi>
-          {afterMs !== null && ` gets the values of each window of 32 days, ${roughSpan(afterMs)} after its end.`}
+          {afterMs !== null &&
+            ` receives the samples of each 32-day window ${roughSpan(afterMs)} after the window ends.`}
           {afterMs === null &&
             state !== 'unused' &&
-            ' is being given up. Its objects are deleted half a day after the last data file is back.'}
-          {state === 'unused' && ' has nothing of this node any more. Remove it from the configuration file.'}
+            ' is being drained. Its objects are deleted half a day after the last data file is back.'}
+          {state === 'unused' && ' no longer holds any data of this node. Remove it from the configuration file.'}
         </p>
       )}
       <FigureList figures={figures} />

@@ -26,7 +26,7 @@ const columns: readonly Column<ShownDelete>[] = [
     ),
     text: ({ selectors }) => selectors.join(' '),
   },
-  { title: 'Samples of', cell: ({ startMs, endMs }) => `${time(startMs)} to ${time(endMs)}` },
+  { title: 'Time range', cell: ({ startMs, endMs }) => `${time(startMs)} to ${time(endMs)}` },
   {
     title: 'Still on disk in',
     cell: ({ partsCount, partsBytes }) =>
@@ -44,19 +44,19 @@ export function DeletesInForce({
   if (count === 0)
     return (
       <p class="quiet-text">
-        None. Deleted samples disappear at once, and their space comes back as data files are rewritten.
+        None. Deleted samples disappear at once, and their disk space is freed when data files are rewritten.
       </p>
     );
   return (
     <>
       <p class="quiet-text">
-        What they name is hidden from queries. It stays on the disk until its data file is rewritten, which the node
-        does when a tenth of the file is hidden. To remove it now, send{' '}
+        Deleted samples are hidden from queries. They stay on disk until their data file is rewritten, which happens
+        when a tenth of the file is hidden. To remove them now, send{' '}
         <code>POST /api/v1/admin/tsdb/clean_tombstones</code>.
         {count > deletes.length && ` Of ${count.toLocaleString('en')} deletes the newest ${deletes.length} are listed.`}
       </p>
       <Table
-        label="Deletes in force"
+        label="Deletes in effect"
         columns={columns}
         rows={deletes}
         rowKey={({ startMs, endMs, selectors }) => `${startMs} ${endMs} ${selectors.join()}`}

@@ -39,15 +39,16 @@ export function EntriesInForce({ entries }: { readonly entries: readonly ShownEn
   if (entries.length === 0) {
     return (
       <p class="quiet-text">
-        None. The page <Link href="/settings">Settings</Link> says how to keep some series for a shorter time.
+        None. The <Link href="/settings">Settings</Link> page shows how to keep some series for a shorter time.
       </p>
     );
   }
   return (
     <>
       <p class="quiet-text">
-        The shortest entry that matches a series counts. Samples that are hidden, and not removed yet, come back if you
-        remove or lengthen their entry. The page <Link href="/settings">Settings</Link> says where it is.
+        If several entries match a series, the shortest period wins. Samples that are hidden but not yet removed come
+        back if you remove or lengthen their entry. The <Link href="/settings">Settings</Link> page shows where each
+        entry is configured.
       </p>
       <Table
         label="Retention by selector"

@@ -42,18 +42,18 @@ function Store({ status }: { readonly status: StorageStatusPage }) {
       </p>
       {disk.isFull && (
         <Notice kind="error" title="The disk is full: writes are refused">
-          Queries are answered, and senders keep what they could not send. Make the disk larger, or remove what else is
-          on it; the node then accepts writes again.
+          Queries still work, and senders retry their writes. Enlarge the disk or remove other files from it, and the
+          node will accept writes again.
         </Notice>
       )}
       {parts.damagedCount > 0 && (
         <Notice kind="warning" title={`${parts.damagedCount.toLocaleString('en')} damaged on this disk`}>
-          Data files could not be read. The node&apos;s log names them (part-damaged). The page Status says what to do.
+          Data files could not be read. The node&apos;s log names them (part-damaged). The Status page says what to do.
         </Notice>
       )}
       {unavailableCount > 0 && (
         <Notice kind="warning" title={`${unavailableCount.toLocaleString('en')} unavailable in the bucket`}>
-          The values of these data files can&apos;t be read. The page Status says what to do.
+          The values of these data files can&apos;t be read. The Status page says what to do.
         </Notice>
       )}
       <Room status={status} />
@@ -79,7 +79,7 @@ function Store({ status }: { readonly status: StorageStatusPage }) {
           </p>
         ) : (
           <>
-            <p class="quiet-text">Times are {zoneName(zone.value, nowMs)}.</p>
+            <p class="quiet-text">Times are in {zoneName(zone.value, nowMs)}.</p>
             <WindowTable windows={windows} nowMs={nowMs} />
           </>
         )}
@@ -89,7 +89,7 @@ function Store({ status }: { readonly status: StorageStatusPage }) {
         <EntriesInForce entries={status.retention.entries} />
       </section>
       <section class="storage-section">
-        <h2>Deletes in force</h2>
+        <h2>Deletes in effect</h2>
         <DeletesInForce deletes={deletes} count={deletesCount} />
       </section>
     </>
@@ -105,7 +105,7 @@ function Room({ status: { disk, parts, head, forecast, nowMs } }: { readonly sta
   ] as const;
   const total = kinds.reduce((sum, [, , bytes]) => sum + bytes, 0);
   return (
-    <section class="storage-room" aria-label="Room on the disk">
+    <section class="storage-room" aria-label="Disk space">
       <p class="storage-forecast">{forecastText(forecast, nowMs)}</p>
       <div class="storage-bar" aria-hidden="true">
         {kinds.map(([kind, , bytes]) => (
@@ -126,7 +126,7 @@ function Room({ status: { disk, parts, head, forecast, nowMs } }: { readonly sta
 }
 
 function forecastText(forecast: ShownForecast, nowMs: number) {
-  if (forecast.outcome === 'unknown') return <strong>How long the disk lasts can&apos;t be told yet</strong>;
+  if (forecast.outcome === 'unknown') return <strong>Disk forecast: available after one day</strong>;
   if (forecast.outcome === 'lasts') return <strong>The disk will not fill up</strong>;
   const { atMs } = forecast;
   const date = formatTime(atMs, zone.value).slice(0, 10);
@@ -141,7 +141,7 @@ function forecastText(forecast: ShownForecast, nowMs: number) {
     </>
   ) : (
     <>
-      <strong>The limit by size will be reached</strong> {when}: the oldest samples are deleted from then on
+      <strong>The retention size will be reached</strong> {when}: the oldest samples are deleted from then on
     </>
   );
 }
@@ -149,16 +149,16 @@ function forecastText(forecast: ShownForecast, nowMs: number) {
 function basisText(forecast: ShownForecast): string {
   if (forecast.outcome === 'unknown') {
     const { historyMs } = forecast;
-    const stored = historyMs === 0 ? 'Nothing' : `Less than a day (${roughSpan(historyMs)})`;
-    return `${stored} is in data files yet. A forecast needs a whole day.`;
+    const stored = historyMs === 0 ? 'there are none' : `they cover ${roughSpan(historyMs)}`;
+    return `The forecast needs data files that cover a whole day. So far, ${stored}.`;
   }
   const { bytes, fromMs, toMs } = forecast.growth;
   const [from, to] = [fromMs, toMs].map((timeMs) => formatTime(timeMs, zone.value).slice(0, 16));
-  if (bytes === 0) return `No samples from ${from} to ${to} are stored. The forecast is that none will come.`;
+  if (bytes === 0) return `No samples from ${from} to ${to} are stored. The forecast assumes that none will arrive.`;
   const today = `The samples from ${from} to ${to} take ${shortNumber(bytes, 'bytes', 3)}.`;
   return forecast.outcome === 'lasts'
-    ? `${today} If every day brings as much, retention makes room in time.`
-    : `${today} The forecast is that every day brings as much; what retention removes until then is taken into account.`;
+    ? `${today} At this daily rate, retention frees enough space.`
+    : `${today} The forecast assumes this daily rate, and allows for the space that retention frees.`;
 }
 
 function Figures({ status: { parts, head, retention, bucket, nowMs } }: { readonly status: StorageStatusPage }) {
@@ -167,7 +167,7 @@ function Figures({ status: { parts, head, retention, bucket, nowMs } }: { readon
   const horizonMs = Math.max(retention.horizonMs ?? 0, forAll?.hiddenBeforeMs ?? 0);
   const wholeBytes = parts.sizeBytes + (bucket ? bucket.partsBytes - bucket.keptBytes : 0);
   const kept = [
-    keptMs === null ? 'for ever' : roughSpan(keptMs),
+    keptMs === null ? 'unlimited' : roughSpan(keptMs),
     sizeBytes === null ? '' : `at most ${shortNumber(sizeBytes, 'bytes', 3)}`,
   ];
   const figures: Figure[] = [
@@ -177,9 +177,14 @@ function Figures({ status: { parts, head, retention, bucket, nowMs } }: { readon
       `${shortNumber(parts.samplesCount, '', 3)} samples in ${dataFiles(parts.count)}`,
     ],
     [
-      'Samples are kept',
+      'Retention period',
       kept.filter(Boolean).join(', '),
-      horizonMs <= 0 || horizonMs > nowMs ? '' : `back to ${formatTime(horizonMs, zone.value).slice(0, 10)}`,
+      [
+        horizonMs > 0 && horizonMs <= nowMs && `back to ${formatTime(horizonMs, zone.value).slice(0, 10)}`,
+        entries.some(({ keepMs }) => keepMs < (keptMs ?? Infinity)) && 'shorter for some series',
+      ]
+        .filter(Boolean)
+        .join('; '),
     ],
     [
       'In memory',
@@ -200,7 +205,7 @@ interface UnderWayProps {
 }
 
 function UnderWay({ work, nowMs, isReplaying }: UnderWayProps) {
-  if (isReplaying) return <p>The node replays its WAL. It answers queries afterwards.</p>;
+  if (isReplaying) return <p>The node is replaying its WAL, and will serve queries when that is done.</p>;
   if (!work)
     return (
       <p class="quiet-text">

@@ -1,43 +1,44 @@
 // The targets of one job, those that are down first. Their addresses come from outside, so none is a link.
+import { useState } from 'preact/hooks';
 import type { ShownTarget, TargetsPage } from '../../../src/api/target-pages.ts';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask, nodeNowMs } from '../../base/node-api.ts';
 import { shortNumber } from '../../base/numbers.ts';
 import { visible } from '../../base/series.ts';
 import { formatDuration } from '../../base/time.ts';
-import { FailureNotice } from '../../parts/notice.tsx';
+import { Annotations, FailureNotice } from '../../parts/notice.tsx';
 import { SeriesName } from '../../parts/series-name.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
+import { withManualLinks } from '../../parts/manual-links.tsx';
+import { Relabeling } from './relabeling.tsx';
+
+const firstCount = 20;
 
 const keyOf = ({ tenant, scrapeUrl, labels }: ShownTarget): string => JSON.stringify([tenant, scrapeUrl, labels]);
 
 function lastText({ health, lastScrape, lastScrapeDuration, scrapeInterval }: ShownTarget): string {
   if (health === 'unknown') return `due within ${scrapeInterval}`;
   const ago = formatDuration(Math.max(0, Math.round((nodeNowMs() - Date.parse(lastScrape)) / 1000)));
-  return `${ago} ago, in ${shortNumber(lastScrapeDuration, 'seconds', 2)}`;
+  return `${ago} ago, took ${shortNumber(lastScrapeDuration, 'seconds', 2)}`;
 }
 
-const columns: readonly Column<ShownTarget>[] = [
-  {
-    title: 'State',
-    cell: ({ health }) => (
-      <span class={`targets-health targets-${health}`}>{health === 'unknown' ? 'waiting' : health}</span>
-    ),
-    text: ({ health }) => health,
-  },
+const columnsWith = (showRelabeling: (target: ShownTarget) => void): Column<ShownTarget>[] => [
+  { title: 'State', cell: ({ health }) => <span class={`targets-health targets-${health}`}>{health}</span> },
   {
     title: 'Target',
-    cell: ({ scrapeUrl, labels, lastError, tenant }) => (
+    cell: (target) => (
       <>
         <p>
-          {tenant && `${tenant} · `}
-          {scrapeUrl}
+          {target.tenant && `${target.tenant} · `}
+          {target.scrapeUrl}{' '}
+          <button type="button" class="link" onClick={() => showRelabeling(target)}>
+            Relabeling
+          </button>
         </p>
-        <SeriesName labels={labels} />
-        {lastError && <p class="targets-error">{visible(lastError)}</p>}
+        <SeriesName labels={target.labels} />
+        {target.lastError && <p class="targets-error">{withManualLinks(visible(target.lastError))}</p>}
       </>
     ),
-    text: (target) => keyOf(target) + target.lastError,
   },
   { title: 'Last scrape', cell: (target) => <span class="unbroken">{lastText(target)}</span>, isExtra: true },
   {
@@ -54,27 +55,42 @@ const nodeColumn: Column<ShownTarget> = {
   cell: ({ owners = [], node = owners[0] }) => (
     <>
       {node}
-      {owners.length > 1 && <p class="quiet-text">else {owners.filter((name) => name !== node).join(', ')}</p>}
+      {owners.length > 1 && <p class="quiet-text">fails over to {owners.filter((name) => name !== node).join(', ')}</p>}
     </>
   ),
-  text: ({ node = '' }) => node,
   isExtra: true,
 };
 
-export function JobTargets({ job, refreshMs }: { readonly job: string; readonly refreshMs: number }) {
+interface JobTargetsProps {
+  readonly job: string;
+  readonly search: string;
+  readonly health: ShownTarget['health'] | undefined;
+  readonly refreshMs: number;
+}
+
+export function JobTargets({ job, search, health, refreshMs }: JobTargetsProps) {
+  const question = { state: 'active', scrapePool: job, search, health };
   const { value, error } = useLoaded(
-    job,
-    (signal) => ask<TargetsPage>('targets', { state: 'active', scrapePool: job }, signal),
+    JSON.stringify(question),
+    (signal) => ask<TargetsPage>('targets', question, signal),
     refreshMs,
   );
+  const [chosen, setChosen] = useState<ShownTarget>();
   if (error) return <FailureNotice failure={error} />;
-  const rows = [...(value?.data.activeTargets ?? [])].sort((a, b) => a.health.localeCompare(b.health));
+  if (!value) return <p class="quiet-text">Loading …</p>;
+  const rows = value.data.activeTargets.toSorted((a, b) => a.health.localeCompare(b.health));
+  const columns = columnsWith(setChosen);
   return (
-    <Table
-      label={`Targets of ${job}`}
-      columns={rows[0]?.owners ? [...columns, nodeColumn] : columns}
-      rows={rows}
-      rowKey={keyOf}
-    />
+    <div class="targets-active">
+      <Annotations warnings={value.warnings} infos={[]} />
+      <Table
+        label={`Targets of ${job}`}
+        columns={rows[0]?.owners ? [...columns, nodeColumn] : columns}
+        rows={rows}
+        firstCount={firstCount}
+        rowKey={keyOf}
+      />
+      {chosen && <Relabeling target={chosen} onClose={() => setChosen(undefined)} />}
+    </div>
   );
 }

@@ -37,7 +37,7 @@ function Fates({ metric }: { readonly metric: string }) {
   const alike = new Map<string, Row>();
   for (const fate of value.data) alike.set(keyOf(fate), { ...fate, count: 1 + (alike.get(keyOf(fate))?.count ?? 0) });
   const rows = [...alike.values()].sort((a, b) => order.indexOf(a.fate) - order.indexOf(b.fate));
-  return <Table label={`What has become of ${metric}`} columns={columns} rows={rows} rowKey={keyOf} />;
+  return <Table label={`What happened to ${metric}`} columns={columns} rows={rows} rowKey={keyOf} />;
 }
 
 export function MetricSearch() {
@@ -48,18 +48,22 @@ export function MetricSearch() {
     setAsked({ metric: text.trim(), count: asked.count + 1 });
   };
   return (
-    <section class="targets-search">
+    <>
       <form onSubmit={submit}>
         <input
           type="search"
-          placeholder="Name of a metric"
-          aria-label="Name of a metric"
+          placeholder="Metric name"
+          aria-label="Metric name"
           value={text}
           onInput={({ currentTarget }) => setText(currentTarget.value)}
         />
         <button type="submit">Why is it missing?</button>
       </form>
-      {asked.metric !== '' && <Fates key={asked.count} metric={asked.metric} />}
-    </section>
+      {asked.metric !== '' && (
+        <section>
+          <Fates key={asked.count} metric={asked.metric} />
+        </section>
+      )}
+    </>
   );
 }

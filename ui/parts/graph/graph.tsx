@@ -1,6 +1,6 @@
 // A graph of series over time, with its legend: every page draws with this one. Dragging zooms; arrow keys move along the samples.
 import { type ReadonlySignal, useComputed, useSignal } from '@preact/signals';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type uPlot from 'uplot';
 import { shortNumber, type Unit } from '../../base/numbers.ts';
 import { isDark, zone } from '../../base/settings.ts';
@@ -8,16 +8,25 @@ import { formatTime } from '../../base/time.ts';
 import { SeriesName } from '../series-name.tsx';
 import { type GraphLine, Legend, Swatch } from './legend.tsx';
 import { fitPlot, makePlot, plotData, type Pointed } from './plot.ts';
+import { stack } from './stack.ts';
 
 export interface GraphProps {
   readonly label: string;
   readonly timesS: readonly number[];
   readonly lines: readonly GraphLine[];
   readonly unit?: Unit;
+  readonly isStacked: boolean;
   readonly onZoom: (fromS: number, toS: number) => void;
 }
 
-export function Graph({ label, timesS, lines, unit = '', onZoom }: GraphProps) {
+/** Only the plot gets sums: the legend and the tip show the values of each line. */
+function drawnOf(lines: readonly GraphLine[], isStacked: boolean, hidden: ReadonlySet<string>) {
+  const values = lines.map((line) => line.values);
+  const layers = isStacked ? stack(values, (index) => !hidden.has(lines[index]?.key ?? '')) : undefined;
+  return { layers, lines: layers?.map((layer) => layer.map((slice) => slice?.edge ?? null)) ?? values };
+}
+
+export function Graph({ label, timesS, lines, unit = '', isStacked, onZoom }: GraphProps) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>();
   const zoom = useRef(onZoom);
@@ -27,7 +36,9 @@ export function Graph({ label, timesS, lines, unit = '', onZoom }: GraphProps) {
   const pointedIndex = useComputed(() => pointed.value?.index);
   const [hidden, setHidden] = useState<ReadonlySet<string>>(new Set());
   const identity = lines.map(({ key }) => key).join('\n');
-  const data = { timesS, lines: lines.map(({ values }) => values) };
+  const data = useMemo(() => ({ timesS, ...drawnOf(lines, isStacked, hidden) }), [timesS, lines, isStacked, hidden]);
+  const layers = useRef(data.layers);
+  layers.current = data.layers;
 
   useEffect(() => {
     if (!place.current) return undefined;
@@ -37,6 +48,7 @@ export function Graph({ label, timesS, lines, unit = '', onZoom }: GraphProps) {
       isDark: isDark.value,
       zone: zone.value,
       unit,
+      layers: () => layers.current,
       onZoom: (fromS, toS) => zoom.current(fromS, toS),
       onPoint: (point) => {
         pointed.value = point;
@@ -49,14 +61,14 @@ export function Graph({ label, timesS, lines, unit = '', onZoom }: GraphProps) {
       observer.disconnect();
       made.destroy();
     };
-  }, [identity, isDark.value, zone.value, unit]);
-  useEffect(() => plot.current?.setData(plotData(data)), [timesS, lines]);
+  }, [identity, isDark.value, zone.value, unit, isStacked]);
+  useEffect(() => plot.current?.setData(plotData(data)), [data]);
   useEffect(() => {
     for (const [index, { key }] of lines.entries()) {
       const show = !hidden.has(key);
       if (plot.current?.series[index + 1]?.show !== show) plot.current?.setSeries(index + 1, { show });
     }
-  }, [hidden, identity, isDark.value, zone.value]);
+  }, [hidden, identity, isDark.value, zone.value, unit, isStacked]);
 
   return (
     <figure class="graph">
@@ -65,7 +77,7 @@ export function Graph({ label, timesS, lines, unit = '', onZoom }: GraphProps) {
           ref={place}
           class="graph-plot"
           role="img"
-          aria-label={`${label}. Arrow keys move along the samples, whose values stand in the legend.`}
+          aria-label={`${label}. Use the arrow keys to move along the samples. The legend shows their values.`}
           tabIndex={0}
           onKeyDown={(event) => moveCursor(event, plot.current)}
         />

@@ -88,7 +88,7 @@ export function Heatmap({ label, timesS, rows, unit }: HeatmapProps) {
       <figcaption>
         <Scale largest={largest} />
         <p>
-          <span class="quiet-text">Times are {zoneName(zone.value, (timesS.at(-1) ?? 0) * 1000)}.</span>{' '}
+          <span class="quiet-text">Times are in {zoneName(zone.value, (timesS.at(-1) ?? 0) * 1000)}.</span>{' '}
           <span role="status">{cell && textOf(rows[cell.row], timesS[cell.step], cell.step, unit)}</span>
         </p>
       </figcaption>

@@ -58,7 +58,7 @@ export function Legend({ timesS, lines, unit, pointed, hidden, onHide }: LegendP
             <button
               type="button"
               aria-pressed={!hidden.has(key)}
-              title="Click: this one alone. Ctrl and click: hide or show."
+              title="Click to show only this series. Ctrl-click to hide or show it."
               onClick={(event) => choose(key, event.ctrlKey || event.metaKey || event.shiftKey)}
             >
               <Values values={values} figures={figures[index]} unit={unit} pointed={pointed} />
@@ -77,7 +77,7 @@ export function Legend({ timesS, lines, unit, pointed, hidden, onHide }: LegendP
       {end}
       {Object.keys(common).length > 0 && (
         <p class="legend-common">
-          All: <SeriesName labels={common} />
+          Common labels: <SeriesName labels={common} />
         </p>
       )}
     </figcaption>

@@ -3,6 +3,7 @@ import uPlot from 'uplot';
 import { shortNumber, type Unit } from '../../base/numbers.ts';
 import type { TimeZone } from '../../base/time.ts';
 import { strokeOf } from './colours.ts';
+import { areasOf, covers, type Layer } from './stack.ts';
 import { styleColour } from './style-colour.ts';
 
 /** One line: a value for each of the graph's times, null where there is none. */
@@ -15,6 +16,8 @@ export interface PlotOptions {
   readonly isDark: boolean;
   readonly zone: TimeZone;
   readonly unit: Unit;
+  /** Of the current data; undefined unless the graph is stacked. */
+  layers(): readonly Layer[] | undefined;
   onZoom(fromS: number, toS: number): void;
   onPoint(pointed: Pointed | undefined): void;
 }
@@ -52,6 +55,28 @@ function lonePoints(plot: uPlot, series: number, _isShown: boolean): number[] {
   return [...indices].filter((index) => isThere(index) && !isThere(index - 1) && !isThere(index + 1));
 }
 
+const layerOpacity = 0.35;
+
+function fillLayers(plot: uPlot, layers: readonly Layer[], isDark: boolean): void {
+  const { ctx } = plot;
+  const leftsPx = Array.from(plot.data[0], (timeS) => plot.valToPos(timeS, 'x', true));
+  ctx.save();
+  ctx.globalAlpha = layerOpacity;
+  for (const [line, layer] of layers.entries()) {
+    ctx.fillStyle = strokeOf(line, isDark).colour;
+    for (const corners of areasOf(layer)) {
+      ctx.beginPath();
+      for (const [index, value] of corners) ctx.lineTo(leftsPx[index] ?? 0, plot.valToPos(value, 'y', true));
+      ctx.fill();
+    }
+  }
+  ctx.restore();
+}
+
+/** Layers can be compared only if the first one is whole. */
+const rangeWithZero: uPlot.Range.Function = (_plot, min, max) =>
+  uPlot.rangeNum(Math.min(min, 0), Math.max(max, 0), 0.1, true);
+
 export function makePlot(options: PlotOptions): uPlot {
   const { place, zone, unit, isDark, lines } = options;
   const text = styleColour(place, '--text-quiet');
@@ -68,6 +93,7 @@ export function makePlot(options: PlotOptions): uPlot {
       width,
       height: heightPx(width),
       ...(zone === 'utc' ? { tzDate: (timeS: number) => uPlot.tzDate(new Date(timeS * 1000), 'Etc/UTC') } : {}),
+      ...(options.layers() && { scales: { y: { range: rangeWithZero } } }),
       legend: { show: false },
       series: [{}, ...series],
       axes: [
@@ -91,7 +117,8 @@ export function makePlot(options: PlotOptions): uPlot {
             options.onZoom(plot.posToVal(left, 'x'), plot.posToVal(left + selectedPx, 'x'));
           },
         ],
-        setCursor: [(plot) => options.onPoint(pointedIn(plot))],
+        setCursor: [(plot) => options.onPoint(pointedIn(plot, options.layers()))],
+        drawAxes: [(plot) => fillLayers(plot, options.layers() ?? [], isDark)],
       },
     },
     plotData(options),
@@ -99,7 +126,7 @@ export function makePlot(options: PlotOptions): uPlot {
   );
 }
 
-function pointedIn(plot: uPlot): Pointed | undefined {
+function pointedIn(plot: uPlot, layers: readonly Layer[] | undefined): Pointed | undefined {
   const { left = -1, top = 0, idx: index } = plot.cursor;
   if (left < 0 || typeof index !== 'number') return undefined;
   let line: number | undefined;
@@ -107,7 +134,9 @@ function pointedIn(plot: uPlot): Pointed | undefined {
   for (let series = 1; series < plot.series.length; series++) {
     const value = plot.data[series]?.[index];
     if (typeof value !== 'number' || !plot.series[series]?.show) continue;
-    const distancePx = Math.abs(plot.valToPos(value, 'y') - top);
+    const slice = layers?.[series - 1]?.[index];
+    const isInside = slice && covers(slice, plot.posToVal(top, 'y'));
+    const distancePx = isInside ? 0 : Math.abs(plot.valToPos(value, 'y') - top);
     if (distancePx >= leastPx) continue;
     leastPx = distancePx;
     line = series - 1;

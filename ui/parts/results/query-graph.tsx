@@ -17,6 +17,7 @@ const linesMax = 500;
 
 export interface QueryGraphProps extends RangeAsked {
   readonly unit?: Unit;
+  readonly isStacked?: boolean;
   /** Leaves out the time before the first sample: of a node that has just begun. */
   readonly startsWithData?: boolean;
   /** Instead of a result without series. */
@@ -25,17 +26,17 @@ export interface QueryGraphProps extends RangeAsked {
 }
 
 export function QueryGraph(props: QueryGraphProps) {
-  const { unit = '', startsWithData = false, empty, onZoom = () => undefined } = props;
+  const { unit = '', isStacked = false, startsWithData = false, empty, onZoom = () => undefined } = props;
   const loaded = useRangeRun(props, linesMax);
   return (
     <Result
       loaded={loaded}
       summary={({ outcomes }) => countOf(seriesCount(outcomes), 'series')}
-      detail={({ frame }) => `with a value each ${formatDuration(frame.stepS)}`}
+      detail={({ frame }) => `with a step of ${formatDuration(frame.stepS)}`}
       empty={empty}
       samplesOf={samplesOf}
     >
-      {(run) => <Lines run={run} unit={unit} startsWithData={startsWithData} onZoom={onZoom} />}
+      {(run) => <Lines run={run} unit={unit} isStacked={isStacked} startsWithData={startsWithData} onZoom={onZoom} />}
     </Result>
   );
 }
@@ -43,6 +44,7 @@ export function QueryGraph(props: QueryGraphProps) {
 interface LinesProps {
   readonly run: Run<TimeWindow>;
   readonly unit: Unit;
+  readonly isStacked: boolean;
   readonly startsWithData: boolean;
   readonly onZoom: (fromS: number, toS: number) => void;
 }
@@ -50,7 +52,7 @@ interface LinesProps {
 /** With fewer, the axis of time would show fractions of a second. */
 const stepsShownMin = 15;
 
-function Lines({ run, unit, startsWithData, onZoom }: LinesProps) {
+function Lines({ run, unit, isStacked, startsWithData, onZoom }: LinesProps) {
   const { timesS, lines } = useMemo(() => {
     const all = { timesS: timesOf(run.frame), lines: linesOf(run) };
     if (!startsWithData) return all;
@@ -67,10 +69,10 @@ function Lines({ run, unit, startsWithData, onZoom }: LinesProps) {
     <>
       {hasHistograms && (
         <Notice kind="info" title="Histograms have no single value">
-          histogram_quantile(0.99, …) or histogram_avg(…) draws them.
+          To graph them, use histogram_quantile(0.99, …) or histogram_avg(…).
         </Notice>
       )}
-      <Graph label={label} timesS={timesS} lines={lines} unit={unit} onZoom={onZoom} />
+      <Graph label={label} timesS={timesS} lines={lines} unit={unit} isStacked={isStacked} onZoom={onZoom} />
     </>
   );
 }

@@ -15,17 +15,19 @@ export interface RangeAsked {
   readonly refreshMs?: number | undefined;
   /** Another value asks again. */
   readonly runsCount?: number;
+  /** Undefined: those that the user has chosen. */
+  readonly tenant?: string | undefined;
 }
 
 /** `seriesMax`: of each expression. */
 export function useRangeRun(asked: RangeAsked, seriesMax: number): Loaded<Run<TimeWindow>> {
-  const { expressions, rangeS, endMs, stepS, refreshMs, runsCount } = asked;
+  const { expressions, rangeS, endMs, stepS, refreshMs, runsCount, tenant } = asked;
   return useLoaded(
-    JSON.stringify([expressions, rangeS, endMs, stepS, runsCount]),
+    JSON.stringify([expressions, rangeS, endMs, stepS, runsCount, tenant]),
     async (signal) => {
       const runOver = async (frame: TimeWindow): Promise<Run<TimeWindow>> => {
         const parameters = { start: frame.startS, end: frame.endS, step: frame.stepS, limit: seriesMax };
-        return { frame, outcomes: await runAll('query_range', expressions, parameters, signal) };
+        return { frame, outcomes: await runAll('query_range', expressions, parameters, signal, tenant) };
       };
       const frame = windowOf(rangeS, (endMs ?? nodeNowMs()) / 1000, stepS);
       const run = await runOver(frame);

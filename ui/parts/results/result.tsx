@@ -36,7 +36,7 @@ export function Result<Frame>({ loaded, summary, detail, empty, samplesOf, child
     <section aria-busy={isLoading} class={`result ${error ? 'outdated' : ''} ${isCut ? 'partial' : ''}`}>
       <div class={isLoading ? 'progress' : 'progress progress-done'} />
       {error && <FailureNotice failure={error} />}
-      {isCsvMissing && <NotLoaded title="The file could not be made." />}
+      {isCsvMissing && <NotLoaded title="The file could not be created." />}
       {run &&
         !error &&
         run.outcomes.map((outcome) => (

@@ -26,6 +26,7 @@ async function outcomeOf(
   badge: string | undefined,
   parameters: Parameters,
   signal: AbortSignal,
+  tenant: string | undefined,
 ): Promise<Outcome> {
   const none = {
     expression,
@@ -39,7 +40,12 @@ async function outcomeOf(
   };
   const askedMs = performance.now();
   try {
-    const { data, warnings, infos } = await askByForm<QueryData>(path, { query: expression, ...parameters }, signal);
+    const { data, warnings, infos } = await askByForm<QueryData>(
+      path,
+      { query: expression, ...parameters },
+      signal,
+      tenant ? { 'x-scope-orgid': tenant } : {},
+    );
     return { ...none, data, series: seriesOf(data), warnings, infos, tookMs: performance.now() - askedMs };
   } catch (error) {
     if (!(error instanceof ApiFailure)) throw error;
@@ -53,10 +59,11 @@ export async function runAll(
   expressions: readonly string[],
   parameters: Parameters,
   signal: AbortSignal,
+  tenant?: string,
 ): Promise<Outcome[]> {
   const outcomes = await Promise.all(
     expressions.map((expression, index) =>
-      outcomeOf(path, expression, badgeOf(index, expressions.length), parameters, signal),
+      outcomeOf(path, expression, badgeOf(index, expressions.length), parameters, signal, tenant),
     ),
   );
   const [first] = outcomes;

@@ -1,0 +1,57 @@
+// What the pages Rules and Alerts share: the rule groups of the whole cluster, below what keeps their alerts from being sent.
+import type { ComponentChildren } from 'preact';
+import type { ShownGroup } from '../../../src/api/rule-pages.ts';
+import { useLoaded } from '../../base/loaded.ts';
+import { ask } from '../../base/node-api.ts';
+import { problems } from '../../base/problems.ts';
+import { Annotations, FailureNotice, Notice } from '../../parts/notice.tsx';
+import { ProblemList } from '../../parts/problem-list.tsx';
+
+const refreshMs = 5_000;
+
+interface RuleGroupsProps {
+  /** Not set: recording rules too. */
+  readonly type?: 'alert';
+  /** Called if there is a group. */
+  children(groups: readonly ShownGroup[]): ComponentChildren;
+}
+
+async function load(type: RuleGroupsProps['type'], signal: AbortSignal) {
+  const [rules, alertmanagers] = await Promise.all([
+    ask<{ readonly groups: readonly ShownGroup[] }>('rules', { type }, signal),
+    ask<{ readonly activeAlertmanagers: readonly unknown[] }>('alertmanagers', {}, signal),
+  ]);
+  return {
+    groups: rules.data.groups,
+    warnings: rules.warnings,
+    hasAlertmanagers: alertmanagers.data.activeAlertmanagers.length > 0,
+  };
+}
+
+export function RuleGroups({ type, children }: RuleGroupsProps) {
+  const { value, error } = useLoaded('rules', (signal) => load(type, signal), refreshMs, 1);
+  const hasAlerts = value?.groups.some(({ rules }) => rules.some((rule) => rule.type === 'alerting'));
+  const unsent = problems.value.page?.problems.filter(({ topic }) => topic === 'alerts') ?? [];
+  return (
+    <>
+      {error && <FailureNotice failure={error} />}
+      {!value && !error && <p class="result-empty">Loading …</p>}
+      {value && <Annotations warnings={value.warnings} infos={[]} />}
+      {unsent.length > 0 && <ProblemList problems={unsent} />}
+      {/* That is no problem if the file says `alerting: null`. */}
+      {hasAlerts && !value?.hasAlertmanagers && problems.value.page && unsent.length === 0 && (
+        <Notice kind="info" title="Alerts are not sent to an Alertmanager">
+          To send them, an operator adds an Alertmanager to the <code>alerting</code> section of the configuration file
+          on every node.
+        </Notice>
+      )}
+      {value?.groups.length === 0 && (
+        <Notice kind="info" title={type ? 'There are no alerting rules' : 'There are no rules'}>
+          List your rule files under <code>rule_files</code> in the configuration file, or upload them with{' '}
+          <code>timbala rules sync FILE</code>. See docs/operating/rules.md.
+        </Notice>
+      )}
+      {value && value.groups.length > 0 && children(value.groups)}
+    </>
+  );
+}

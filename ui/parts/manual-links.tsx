@@ -1,0 +1,8 @@
+// Messages name pages of the manual by their paths, under which the node serves them. Such a link can lead nowhere else, whoever wrote it.
+import type { ComponentChildren } from 'preact';
+import { nodeUrl } from '../base/node-api.ts';
+
+const mention = /(?<![\w/.-])(docs\/[\w/-]+\.md(?:#[\w-]+)?)/;
+
+export const withManualLinks = (text: string): ComponentChildren =>
+  text.split(mention).map((part, index) => (index % 2 === 0 ? part : <a href={nodeUrl.href + part}>{part}</a>));
