@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { optionNames } from '../server/index.ts';
+import { optionNames, options } from '../server/index.ts';
 import { parseArguments } from './arguments.ts';
 
 test('options come from the command line, with = or a space, before the environment', () => {
@@ -20,6 +20,45 @@ test('an unknown option is refused with the most similar name', () => {
   assert.throws(() => parseArguments(['--retenton=1y'], {}), /OPTION_UNKNOWN: --retenton; did you mean --retention\?/);
   assert.throws(() => parseArguments(['--data-dir', 'x'], {}), /did you mean --data-directory\?/);
   assert.throws(() => parseArguments(['--hlep'], {}), /did you mean --help\?/);
+});
+
+test('commands, actions and options get a guess only if a name is near', () => {
+  const guesses = {
+    bakup: 'backup',
+    status: 'cluster status',
+    'help improt': 'import',
+    'cluster may-stpo --wait=1m': 'may-stop',
+    'rules chekc a': 'check',
+    'backup lsit --from=a': 'list',
+    'bucket remov a': 'remove',
+    'lost giveup': 'give-up',
+    'export --ouput=a': '--output',
+    '--colour=red': undefined,
+    '--home=a': undefined,
+    '--http=a': undefined,
+    dump: undefined,
+    'cluster stop': undefined,
+    'bucket remove': undefined,
+    'export --colour': undefined,
+  };
+  for (const [line, guess] of Object.entries(guesses)) {
+    const hasGuess = ({ message }: Error): boolean => /did you mean (.*?)\?/.exec(message)?.[1] === guess;
+    assert.throws(() => parseArguments(line.split(' '), {}), hasGuess, line);
+  }
+  assert.throws(() => parseArguments(['--zone=a', 'backup'], {}), /the command must come first/);
+});
+
+test('every switch takes the usual words for on and off, and is on without a value', () => {
+  for (const name of optionNames.filter((each) => options[each].placeholder === 'on|off')) {
+    const { schema } = options[name];
+    for (const word of ['on', 'True', 'yes', '1']) assert.equal(schema.parse(word), true);
+    for (const word of ['off', 'FALSE', 'no', '0']) assert.equal(schema.parse(word), false);
+    assert.throws(() => schema.parse('maybe'), /expected on or off/);
+    assert.partialDeepStrictEqual(parseArguments([`--${name}`, '--zone=a'], {}), {
+      given: { [name]: 'on', zone: 'a' },
+    });
+    assert.partialDeepStrictEqual(parseArguments([`--${name}`, 'off'], {}), { given: { [name]: 'off' } });
+  }
 });
 
 test('an option without a value and a bare argument are refused', () => {

@@ -1,7 +1,7 @@
 // Reads options from the command line and the environment. The command line has precedence. An unknown option is
-// refused, with a suggestion. Unknown environment variables are only reported if they resemble an option, because
+// refused, with a suggestion if a name is near. Unknown environment variables are only reported if they resemble an option, because
 // Kubernetes and others set variables with the same prefix.
-import { editDistance, TimbalaError } from '../base/index.ts';
+import { editDistance, nearName, TimbalaError } from '../base/index.ts';
 import { type Environment, type HelpCommand, isHelpOption } from './command-options.ts';
 import { nodeHelp } from './help.ts';
 import { environmentName, type OptionName, optionNames, options } from '../server/index.ts';
@@ -41,13 +41,11 @@ export function parseArguments(argv: readonly string[], environment: Environment
     if (isHelpOption(argument)) return { kind: 'help', text: nodeHelp() };
     if (argument === '--version') return { kind: 'version' };
     const match = /^--?([^=]+)(?:=(.*))?$/s.exec(argument);
-    if (!match)
-      throw new TimbalaError(
-        'ARGUMENT_UNEXPECTED',
-        `${argument}; options begin with --, and a value with a space needs quotes. See --help`,
-      );
+    if (!match) throw unexpected(argument, rest.length === argv.length - 1);
     const name = optionNamed(match[1] ?? '');
-    const value = match[2] ?? rest.shift();
+    // As in Prometheus, a switch without a value is turned on.
+    const isBareSwitch = options[name].placeholder === 'on|off' && (rest[0] ?? '-').startsWith('-');
+    const value = match[2] ?? (isBareSwitch ? 'on' : rest.shift());
     if (value === undefined) {
       throw new TimbalaError('OPTION_INCOMPLETE', `--${name} needs a value: --${name}=${options[name].placeholder}`);
     }
@@ -62,29 +60,44 @@ function helpAbout(topic: string): HelpCommand {
   const action = clusterActions.find((each) => each === topic);
   if (action) return { kind: 'help', text: clusterHelp(action) };
   if (topic === '' || topic === 'help' || topic.startsWith('-')) return { kind: 'help', text: nodeHelp() };
-  throw new TimbalaError('COMMAND_INVALID', `help ${topic}; the commands are ${Object.keys(commands).join(', ')}`);
+  throw new TimbalaError('COMMAND_INVALID', `help ${topic}; ${commandAdvice(topic)}`);
+}
+
+function commandAdvice(word: string): string {
+  const names = Object.keys(commands);
+  if (['serve', 'server', 'start', 'run'].includes(word)) return 'to run a node, leave out the command';
+  if (word === 'version') return 'did you mean --version?';
+  const near = clusterActions.some((action) => action === word)
+    ? `cluster ${word}`
+    : nearName(word, [...names, 'help']);
+  return near ? `did you mean ${near}?` : `the commands are ${names.join(', ')}`;
+}
+
+/** For an argument that is neither an option nor its value. */
+function unexpected(word: string, isFirst: boolean): TimbalaError {
+  const later = commandNamed(word)
+    ? `the command must come first: timbala ${word} [flags]`
+    : 'flags begin with --, and a value with a space needs quotes. See --help';
+  return new TimbalaError(
+    'ARGUMENT_UNEXPECTED',
+    `${word}: ${isFirst ? `unknown command; ${commandAdvice(word)}` : later}`,
+  );
 }
 
 function optionNamed(text: string): OptionName {
   const name = optionNames.find((each) => each === text);
   if (name !== undefined) return name;
-  const nearest = nearestOf(text, [...optionNames, 'help', 'version']);
-  throw new TimbalaError('OPTION_UNKNOWN', `--${text}; did you mean --${nearest.name}? See --help`);
+  const near = nearName(text, [...optionNames, 'help', 'version']);
+  throw new TimbalaError(
+    'OPTION_UNKNOWN',
+    `--${text}; ${near ? `did you mean --${near}?` : 'there is no such flag.'} See --help`,
+  );
 }
 
 function doubtfulVariables(environment: Environment): string[] {
   const names = optionNames.map(environmentName);
   return Object.keys(environment).filter((variable) => {
     if (!variable.startsWith('TIMBALA_') || names.includes(variable)) return false;
-    return nearestOf(variable, names).distance <= 2;
+    return names.some((name) => editDistance(variable, name) <= 2);
   });
-}
-
-function nearestOf(text: string, names: readonly string[]): { name: string; distance: number } {
-  let nearest = { name: '', distance: Infinity };
-  for (const name of names) {
-    const distance = editDistance(text, name);
-    if (distance < nearest.distance) nearest = { name, distance };
-  }
-  return nearest;
 }

@@ -1,6 +1,6 @@
 // The node to which a `timbala` command connects: its URL, log-in and certificates, and why a request to it has failed. No proxy is taken.
-import { errorMessage, isBug, receivedCode, TimbalaError } from '../base/index.ts';
-import { type OutgoingRequest, readTextSync, readTlsFiles, requestHttp } from '../node/index.ts';
+import { isBug, receivedCode, TimbalaError } from '../base/index.ts';
+import { networkReason, type OutgoingRequest, readTextSync, readTlsFiles, requestHttp } from '../node/index.ts';
 import { httpAddressVariable, tlsVariables } from './command-options.ts';
 
 export interface AskedNode {
@@ -108,7 +108,7 @@ const tlsRemedies: readonly (readonly [code: RegExp, remedy: string])[] = [
 /** Explains why a request got no answer. */
 export function connectionFailure(error: unknown): RequestFailure {
   if (isBug(error)) throw error;
-  const reason = errorMessage(error).trim();
+  const reason = networkReason(error);
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   // Other messages have the name of the host, which may be any text.
   const cause = code === 'EPROTO' ? `${code} ${reason}` : code;

@@ -1,5 +1,6 @@
 // Options of `timbala backup`, `restore`, `sync` and `compare`.
 import { type KeepRule, usualKeepRule } from '../backup/index.ts';
+import { TimbalaError } from '../base/index.ts';
 import type { ObjectPlace } from '../ports/index.ts';
 import { parseDurationMs } from '../server/index.ts';
 import {
@@ -7,6 +8,7 @@ import {
   CommandOptions,
   type CommandSyntax,
   type Environment,
+  guessAt,
   type HelpCommand,
   httpAddressOption,
   type OptionTable,
@@ -233,6 +235,9 @@ export function parseBackupCommand(argv: readonly string[], environment: Environ
   const name = argv.slice(0, wordsCount).join(' ');
   const { usage, about, options: own, parse } = syntaxes[name] as Syntax;
   const table = { ...own, ...objectOptions };
+  const actions = Object.keys(syntaxes).flatMap((each) => each.split(' ')[1] ?? []);
+  const guess = name === 'backup' && !argv[1]?.startsWith('-') && guessAt(argv[1], actions);
+  if (guess) throw new TimbalaError('COMMAND_INVALID', `backup ${argv[1]}${guess}; expected ${usage}`);
   const options = new CommandOptions(argv.slice(wordsCount), table, usage, environment);
   if (options.isHelpWanted)
     return { kind: 'help', text: commandHelp(usage, `${about}\nSee docs/operating/backups.md.`, table) };

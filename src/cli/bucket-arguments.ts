@@ -1,5 +1,5 @@
 // The arguments and the help of `timbala bucket`.
-import { httpAddressOption, parserOf } from './command-options.ts';
+import { guessAt, httpAddressOption, parserOf } from './command-options.ts';
 
 export interface BucketCommand {
   readonly kind: 'bucket';
@@ -19,7 +19,8 @@ export const parseBucketCommand = parserOf<BucketCommand>({
   parse(given) {
     const [action, store] = given.words;
     const wordsCount = action === 'list' ? 1 : action === 'remove' ? 2 : undefined;
-    if (given.words.length !== wordsCount) throw given.refuse(`bucket ${given.words.join(' ')}`.trim());
+    if (given.words.length !== wordsCount)
+      throw given.refuse(`bucket ${given.words.join(' ')}`.trim() + guessAt(action, ['list', 'remove']));
     return { kind: 'bucket', store, httpAddress: given.httpAddress, isConfirmed: given.has('yes') };
   },
 });

@@ -5,6 +5,7 @@ import {
   commandHelp,
   CommandOptions,
   type Environment,
+  guessAt,
   type HelpCommand,
   httpAddressOption,
   isHelpOption,
@@ -98,9 +99,13 @@ export function parseClusterCommand(argv: readonly string[], environment: Enviro
     return { kind: 'help', text: clusterHelp(clusterActions.find((each) => argv.includes(each))) };
   }
   const action = clusterActions.find((each) => each === actionText);
-  const table = { 'http-addr': httpAddressOption, ...(action && helpOf(action).options) };
+  if (!action) {
+    const what = `cluster ${actionText ?? 'needs an action'}${guessAt(actionText, clusterActions)}`;
+    throw new TimbalaError('COMMAND_INVALID', `${what}; expected ${clusterUsage}`);
+  }
+  const table = { 'http-addr': httpAddressOption, ...helpOf(action).options };
   const given = new CommandOptions(rest, table, clusterUsage, environment);
-  if (!action || given.words.length !== Number(action === 'remove')) throw given.refuse(argv.join(' '));
+  if (given.words.length !== Number(action === 'remove')) throw given.refuse(argv.join(' '));
   const [node = ''] = given.words;
   const [isForced, waitText] = [given.has('force'), given.one('wait')];
   return {

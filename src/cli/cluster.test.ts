@@ -16,7 +16,7 @@ const member = {
 } as const;
 const nobody = { members: [], losses: [], underWay: [], gossip: [], connections: [] };
 
-test('the status lists members, work in progress, and lost stores', () => {
+test('the status begins with its verdict, and lists members, work in progress, and lost stores', () => {
   const text = statusText({
     ...nobody,
     name: 'a:7946',
@@ -37,18 +37,17 @@ test('the status lists members, work in progress, and lost stores', () => {
     underWay: ['a repair backlog of 7 waits for b, which does not respond'],
   });
   assert.deepEqual(text.split('\n'), [
+    'No other node may fail: b does not respond.',
+    '',
     'node      a:7946: active',
     'cluster   c1',
     'retention 730 days, unless "keep" in the limits is shorter',
-    'holds     samples in 40 partitions; owns 100, which may be empty',
-    'repair    backlog 3; 7 with recent writes, which are compared later',
+    'repair    backlog 3 (7 including recent writes, which are compared later)',
     '',
     'NODE      STATE   GOSSIP   ZONE  PEER ADDRESS',
     'a:7946 *  active  alive    -     a:7947',
     'b         active  dead?    z     a:7947',
     'c         active  unknown  -     a:7947',
-    '',
-    'No other node may fail: b does not respond.',
     '',
     '- a repair backlog of 7 waits for b, which does not respond',
     'Copies of 1 lost data directory are not complete yet: do not lose another one',

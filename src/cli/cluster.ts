@@ -133,8 +133,9 @@ function pageOf(answer: string, httpAddress: string): ClusterStatusPage {
 export function statusText(page: ClusterStatusPage): string {
   if (page.state === 'standalone')
     return 'This node is not in a cluster: it was started without --peers and --gossip-bind-addr.\n';
-  const { name, state, isReady, hindrance, clusterId, marks, partitions, retentionMs } = page;
+  const { name, state, isReady, hindrance, clusterId, marks, retentionMs, health, tolerance } = page;
   const lines = [
+    ...(tolerance ? [...(health ? [health.text] : []), tolerance.text, ...obstacleLines(page), ''] : []),
     `node      ${name}: ${state ?? ''}${isReady ? '' : ', not ready'}${hindrance ? `: ${hindrance}` : ''}`,
   ];
   if (clusterId !== undefined) lines.push(`cluster   ${clusterId}`);
@@ -143,17 +144,13 @@ export function statusText(page: ClusterStatusPage): string {
       `retention ${retentionMs === 0 ? 'for ever' : retentionText(retentionMs)}, unless "keep" in the limits is shorter`,
     );
   }
-  if (marks && partitions) {
+  if (marks)
     lines.push(
-      `holds     samples in ${partitions.held} partitions; owns ${partitions.owned}, which may be empty`,
-      `repair    backlog ${marks.dueCount}; ${marks.marksCount} with recent writes, which are compared later`,
+      `repair    backlog ${marks.dueCount} (${marks.marksCount} including recent writes, which are compared later)`,
     );
-  }
   if (page.members.length > 0) lines.push('', ...memberRows(page));
   const advice = adviceFor(page);
   const unhealed = page.losses.filter(({ isHealed }) => !isHealed).length;
-  if (page.tolerance)
-    lines.push('', ...(page.health ? [page.health.text] : []), page.tolerance.text, ...obstacleLines(page));
   lines.push('', ...(page.underWay.length > 0 ? page.underWay.map((line) => `- ${line}`) : ['nothing is under way']));
   if (unhealed > 0)
     lines.push(

@@ -1,6 +1,7 @@
 // Parses the options of a command, and prints their help. One table defines both.
 import { parseArgs } from 'node:util';
-import { TimbalaError } from '../base/index.ts';
+import { nearName, TimbalaError } from '../base/index.ts';
+import { parseSwitch } from '../server/index.ts';
 
 /** By name: a placeholder for the value (empty for a switch), and the help text. */
 export type OptionTable = Readonly<Record<string, readonly [placeholder: string, help: string]>>;
@@ -27,6 +28,12 @@ export const httpAddressOption: OptionTable[string] = [
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 export const isHelpOption = (argument: string | undefined): boolean => argument === '--help' || argument === '-h';
+
+/** What an error adds after an unknown word. Empty if the word is known, or no name is near. */
+export function guessAt(word: string | undefined, names: readonly string[], prefix = ''): string {
+  const near = nearName(word ?? '', names);
+  return near === undefined || near === word ? '' : ` (did you mean ${prefix}${near}?)`;
+}
 
 export interface HelpCommand {
   readonly kind: 'help';
@@ -59,7 +66,8 @@ export class CommandOptions {
       const { name, value, index } = token;
       const isHelp = isHelpOption(argv[index]);
       const [placeholder] = (Object.hasOwn(table, name) && table[name]) || [isHelp ? '' : undefined];
-      if (placeholder === undefined) throw this.refuse(`${argv[index]} is unknown`);
+      if (placeholder === undefined)
+        throw this.refuse(`${argv[index]} is unknown${guessAt(name, [...Object.keys(table), 'help'], '--')}`);
       if (placeholder === '' && value !== undefined) throw this.refuse(`--${name} takes no value`);
       if (placeholder !== '' && !value) throw this.refuse(`--${name}=${placeholder} needs its value`);
       this.#given.set(name, [...this.all(name), value ?? '']);
@@ -82,6 +90,14 @@ export class CommandOptions {
 
   one(name: string): string | undefined {
     return this.all(name).at(-1);
+  }
+
+  /** For an option with the value on or off, which is off by default. Throws COMMAND_INVALID. */
+  isOn(name: string): boolean {
+    const isOn = parseSwitch(this.one(name) ?? 'off');
+    if (isOn === undefined)
+      throw new TimbalaError('COMMAND_INVALID', `--${name}=${this.one(name)}; expected on or off`);
+    return isOn;
   }
 
   /** Throws COMMAND_INVALID if the value is not one of `choices`. */

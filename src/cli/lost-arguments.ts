@@ -1,5 +1,5 @@
 // The arguments and the help of `timbala lost`.
-import { httpAddressOption, parserOf } from './command-options.ts';
+import { guessAt, httpAddressOption, parserOf } from './command-options.ts';
 
 export interface LostCommand {
   readonly kind: 'lost';
@@ -18,7 +18,7 @@ export const parseLostCommand = parserOf<LostCommand>({
   parse(given) {
     const [action] = given.words;
     if (given.words.length !== 1 || (action !== 'list' && action !== 'give-up'))
-      throw given.refuse(`lost ${given.words.join(' ')}`.trim());
+      throw given.refuse(`lost ${given.words.join(' ')}`.trim() + guessAt(action, ['list', 'give-up']));
     return { kind: 'lost', action, httpAddress: given.httpAddress, isConfirmed: given.has('yes') };
   },
 });

@@ -2,7 +2,7 @@
 // after SIGTERM or SIGINT, 1 if the node could not start or continue, 2 for invalid options.
 import { flushCompileCache } from 'node:module';
 import { extname } from 'node:path';
-import { errorMessage, gib, onBug, present, reportIfBug, secondMs } from '../base/index.ts';
+import { errorMessage, gib, hasCode, onBug, present, reportIfBug, secondMs } from '../base/index.ts';
 import { SocketHttp } from '../node/http/index.ts';
 import {
   bugTally,
@@ -59,7 +59,7 @@ function fail(error: unknown, status: number, variableOptions: NodeConfig['varia
   process.exit(status);
 }
 
-function readCommand(): { command: Command; config: NodeConfig | undefined } {
+async function readCommand(): Promise<{ command: Command; config: NodeConfig | undefined }> {
   let variableOptions: NodeConfig['variableOptions'] = [];
   try {
     const command = parseArguments(process.argv.slice(2), process.env);
@@ -67,7 +67,8 @@ function readCommand(): { command: Command; config: NodeConfig | undefined } {
     ({ variableOptions } = command);
     return { command, config: parseConfig(command.given, hostName(), ownAddresses(), variableOptions) };
   } catch (error) {
-    fail(error, 2, variableOptions);
+    const flags = hasCode(error, 'OPTION_UNKNOWN') ? await import('./prometheus-flags.ts') : undefined;
+    fail(flags?.prometheusFlagsError(process.argv.slice(2)) ?? error, 2, variableOptions);
   }
 }
 
@@ -183,6 +184,8 @@ async function serve(config: NodeConfig, doubtfulVariables: readonly string[]): 
   onUncaughtError(endFailed);
   node.failed.catch(endFailed);
   if (isReloadDue) reload();
+  // Only for a person: a collector of logs expects nothing but JSON.
+  if (process.stderr.isTTY) void node.readyUrl.then((url) => process.stderr.write(`Timbala is ready at ${url}\n`));
 }
 
 /** Returns the exit status. A node that is still starting (undefined) has acknowledged nothing. */
@@ -211,7 +214,7 @@ async function run(running: Promise<void>): Promise<void> {
   }
 }
 
-const { command, config } = readCommand();
+const { command, config } = await readCommand();
 if (command.kind !== 'serve') {
   endOnHangUp();
   onBug(({ stack }) =>

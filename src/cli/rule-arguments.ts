@@ -3,6 +3,7 @@ import { TimbalaError } from '../base/index.ts';
 import {
   type CommandOptions,
   type Environment,
+  guessAt,
   type HelpCommand,
   httpAddressOption,
   type OptionTable,
@@ -114,7 +115,14 @@ export function parseRuleCommand(
     const page = `docs/operating/${command === 'rules' ? 'rules' : 'configuration'}.md`;
     const text = `Usage\n${rows}\ntimbala help ${command} ACTION explains an action and its options. See ${page}.\n`;
     if (['help', '--help', '-h'].includes(first)) return { kind: 'help', text };
-    throw new TimbalaError('COMMAND_INVALID', `${`${command} ${first}`.trim()}; expected one of\n${rows.trimEnd()}`);
+    const guess = guessAt(
+      first,
+      own.map((name) => name.slice(command.length + 1)),
+    );
+    throw new TimbalaError(
+      'COMMAND_INVALID',
+      `${`${command} ${first}`.trim()}${guess}; expected one of\n${rows.trimEnd()}`,
+    );
   }
   const { words, summary, about, options }: ActionSyntax = actions[action];
   const usage = `timbala ${action} ${words} [options]`.replace('  ', ' ');

@@ -69,7 +69,7 @@ async function checkGenerated(folder: string, { print, tell }: Ports): Promise<v
 
 async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: Ports): Promise<void> {
   const { parseNodeFile, checkNodeFile } = await loadNodeFile();
-  const isScraping = options.choice('scrape', ['on', 'off']) === 'on';
+  const isScraping = options.isOn('scrape');
   const file = parseNodeFile(
     path,
     { ...operatorFiles, readText: read, findFiles, checkTls: settingChecks.checkTls },
@@ -80,13 +80,11 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
     readRuleFiles: async (files) => documentsOfFiles(files),
   });
   if (mistake) throw mistake;
-  const { settings, ignored } = file;
+  const { settings, notes } = file;
   const [{ ruleFiles = [] }, scraping] = [settings.rules, settings.scraping];
   if (scraping.unusable.length) throw new TimbalaError('CONFIG_FILE', scraping.unusable.join('\n'));
   const jobs = isScraping ? `${count(scraping.jobs.length, 'job')}, ` : '';
-  ports.print(
-    `${path}: ${jobs}${count(ruleFiles.length, 'rule file')}${ignored.length > 0 ? `; ignored: ${ignored.join(', ')}` : ''}\n`,
-  );
+  ports.print(`${path}: ${jobs}${count(ruleFiles.length, 'rule file')}\n`);
   for (const each of ruleFiles) {
     ports.print(summaryOf(each.path, groupsOfFile(each)));
     if (each.text.trim() === '')
@@ -94,6 +92,7 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
         `${each.path} is empty. A node that has rules from it refuses that; to remove them, write groups: [] into it.\n`,
       );
   }
+  for (const note of notes) ports.print(`${note}\n`);
   for (const warning of [...warnings, ...scraping.idle]) ports.tell(`A setting has no effect: ${warning}.\n`);
   if (scraping.jobs.length > 0 && scraping.storesExternalLabels) tellHazards(settings, ports);
   if (settings.operator !== undefined) await checkGenerated(settings.operator, ports);

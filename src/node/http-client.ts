@@ -1,5 +1,5 @@
 // HTTP requests that a node sends itself. It does not follow redirects, so that data go only to the address that an operator has named.
-import { errorText, kib, reportIfBug, TimbalaError, withoutPassword } from '../base/index.ts';
+import { kib, reportIfBug, TimbalaError, withoutPassword } from '../base/index.ts';
 import {
   type ClientOptions,
   type DnsAddress,
@@ -9,6 +9,7 @@ import {
   withFiles,
 } from '../ports/index.ts';
 import { operatorFiles } from './operator-files.ts';
+import { explainedFailure } from './outgoing/failures.ts';
 import { readTlsFiles } from './outgoing/tls.ts';
 
 const bodyLengthMax = 64 * kib;
@@ -59,9 +60,13 @@ export class NodeHttpClient implements HttpClient, StreamingClient {
       return { status: answer.statusCode ?? 0, headers: Object.fromEntries(given), body: text.slice(0, bodyLengthMax) };
     } catch (cause) {
       reportIfBug(cause);
-      throw new TimbalaError('HTTP_NOT_SENT', `${withoutPassword(url)}${through(proxy)}: ${errorText(cause)}`, {
-        cause,
-      });
+      throw new TimbalaError(
+        'HTTP_NOT_SENT',
+        `${withoutPassword(url)}${through(proxy)}: ${explainedFailure(cause, url)}`,
+        {
+          cause,
+        },
+      );
     }
   }
 

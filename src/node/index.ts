@@ -35,3 +35,4 @@ export { collectStartGarbage } from './start-garbage.ts';
 export { scratchDisk } from './scratch.ts';
 export { settingChecks } from './setting-checks.ts';
 export { operatorFiles, readTextSync } from './operator-files.ts';
+export { networkReason } from './outgoing/failures.ts';

@@ -101,6 +101,8 @@ export interface HttpOptions {
    * lower case.
    */
   readonly headers?: () => Readonly<Record<string, string>>;
+  /** What a 404 adds for a URL that no route has. */
+  readonly adviceForPath?: (url: string) => string | undefined;
   /** Undefined: no TLS. */
   readonly tls?: HttpTls | undefined;
 }

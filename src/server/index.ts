@@ -20,6 +20,7 @@ export {
   optionNames,
   options,
   parseDurationMs,
+  parseSwitch,
 } from './options.ts';
 export type { StorageStart, ThreadPorts } from './role.ts';
 

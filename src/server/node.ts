@@ -22,6 +22,8 @@ export interface StartedNode {
   readonly failed: Promise<never>;
   /** Resolves when the WAL of earlier runs is in the head and the node answers queries. */
   readonly ready: Promise<ReplayReport>;
+  /** Resolves with the URL for a browser when the node is ready, and a member is also active. Never rejects. */
+  readonly readyUrl: Promise<string>;
   /** Reads the configuration, the web configuration and the keys of gossip again. Logs their mistakes, and rejects with them. */
   reload(): Promise<void>;
   /** Reads the keys of gossip again. Rejects with GOSSIP_KEY and then keeps the old keys. */
@@ -78,6 +80,8 @@ class Node implements StartedNode, NodeProgress {
   readonly #lock: DiskLock;
   readonly #services: NodeServices;
   readonly #memberFailed = Promise.withResolvers<never>();
+  readonly #readyUrl = Promise.withResolvers<string>();
+  readonly readyUrl = this.#readyUrl.promise;
   readonly ready: Promise<ReplayReport>;
   readonly failed: Promise<never>;
   readonly startMs: number;
@@ -204,6 +208,7 @@ class Node implements StartedNode, NodeProgress {
       () => log.info('node-ready', { durationMs: Math.round(clock.nowMs() - this.startMs), open: here }),
       (error: unknown) => reportIfBug(error) ?? new Promise<never>(() => {}),
     );
+    this.#readyUrl.resolve(ready.then(() => here));
     const informed = ready.then(() => services.documents.start());
     // Not earlier: a member must know its store, which it names in the bucket.
     const name = services.member?.name ?? `${hostName} ${formatHostPort(this.address)}`;

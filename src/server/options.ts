@@ -175,12 +175,15 @@ function parsePeers(text: string, context: z.RefinementCtx): HostPort[] {
   return peers;
 }
 
+/** Also accepts the words of other programs, and those that a YAML tool makes of `on` and `off`. */
+export function parseSwitch(text: string): boolean | undefined {
+  if (/^(?:on|true|yes|1)$/i.test(text)) return true;
+  return /^(?:off|false|no|0)$/i.test(text) ? false : undefined;
+}
+
 /** Files of variables may leave spaces and carriage returns at the ends. Paths keep theirs. */
 const word = z.string().trim();
-const onOff = word
-  .toLowerCase()
-  .pipe(z.enum(['on', 'off'], 'expected on or off'))
-  .transform((text) => text === 'on');
+const onOff = word.transform(parseSwitch).pipe(z.boolean('expected on or off'));
 const hostPort = word.transform(parseHostPort);
 /** Empty: the option is not given. */
 const optionalHostPort = word.transform((text, context) => (text === '' ? undefined : parseHostPort(text, context)));

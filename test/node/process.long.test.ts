@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url';
 import type { ActiveQueries } from '../../src/api/index.ts';
 import { oneSample, postWrite, until, writeBody, writeHeaders } from '../fixtures/server/node.ts';
 import { failOnInternalErrors } from '../support/internal-errors.ts';
+import { findProgram } from '../support/servers.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const program = join(root, 'scripts', 'timbala.mjs');
@@ -301,4 +302,49 @@ test('if a node can’t start, it says why and has the right exit status', async
   assert.match(run('--version').stdout, /^timbala \d+\.\d+\.\d+(?:-dev)?\n$/);
   assert.match(run('--help').stdout, /--retention=TIME,SIZE/);
   running.child.kill('SIGKILL');
+});
+
+test('a flag of Prometheus is answered with its equivalent', () => {
+  const { status, stderr } = spawnSync(process.execPath, [program, '--storage.tsdb.path=data'], { encoding: 'utf8' });
+  assert.equal(status, 2);
+  assert.match(stderr, /^OPTION_UNKNOWN: --storage.tsdb.path is a Prometheus flag; use --data-directory/);
+});
+
+test('a node says where it is ready on a terminal, and not into a pipe', { skip: !findProgram('script') }, async () => {
+  const command = `exec '${process.execPath}' '${program}' --data-directory='${newDirectory()}' --http-bind-addr=127.0.0.1:0`;
+  const terminal = spawn('script', ['--quiet', '--command', command, '/dev/null'], { detached: true });
+  children.add(terminal);
+  let shown = '';
+  terminal.stdout.on('data', (data) => (shown += data));
+  try {
+    const urlShown = (): string | undefined => /^Timbala is ready at (\S+)\r/m.exec(shown)?.[1];
+    await until(() => urlShown() !== undefined, 'the line is shown');
+    assert.equal((await fetch(new URL('/-/ready', urlShown()))).status, 200);
+  } finally {
+    // Ctrl-C.
+    terminal.stdin.write('\x03');
+    await once(terminal, 'exit');
+  }
+  const { child } = await start();
+  child.kill('SIGTERM');
+  assert.doesNotMatch(String(await child.stderr?.toArray()), /is ready/);
+});
+
+test('a 404 at the path of another product names the path to use', async () => {
+  const { url, child } = await start();
+  for (const [path, own] of [
+    ['/api/v1/push', '/api/v1/write'],
+    ['/api/v1/receive?a=b', '/api/v1/write'],
+    ['/insert/0/prometheus/api/v1/write', '/api/v1/write'],
+    ['/otlp/v1/metrics', '/api/v1/otlp/v1/metrics'],
+    ['/metrics/job/a', '/api/v1/import/prometheus/metrics/job/JOB'],
+    ['/prometheus/api/v1/query', '/api/v1/query'],
+    ['/select/0/prometheus/api/v1/labels', '/api/v1/query'],
+    ['/api/v1/nothing', undefined],
+  ]) {
+    const response = await fetch(url + path, { method: 'POST' });
+    assert.deepEqual([response.status, /\/api\/\S+/.exec(await response.text())?.[0]], [404, own], path);
+    if (own) assert.notEqual((await fetch(url + own, { method: 'POST' })).status, 404);
+  }
+  child.kill('SIGTERM');
 });

@@ -79,7 +79,10 @@ test('without --scrape=on, jobs and their mistakes are ignored', async (t) => {
     [requestsCount, await dataAt(node.url, 'targets')],
     [0, { activeTargets: [], droppedTargets: [], droppedTargetCounts: {} }],
   );
-  assert.match(await run(`config check ${directory}/prometheus.yml`), /ignored: scrape_configs/);
+  assert.match(
+    await run(`config check ${directory}/prometheus.yml`),
+    /line \d+: scrape_configs has no effect; .*--scrape=on/,
+  );
   assert.match(
     await run(`config check ${directory}/prometheus.yml --scrape=on`),
     /line \d+: job b: ec2_sd_configs: .*not supported/,
@@ -259,7 +262,7 @@ test('tenants see only their own targets, nobody sees a secret, and a missing me
     kept: /^1 series stored/,
     gone: /dropped by step 2 of metric_relabel_configs \(.*prometheus.yml, line \d+\)/,
     old: /rename it to new/,
-    never: /not in the answer/,
+    never: /not in the response/,
     unwanted: /1 of 1 series refused by storage.*DROPPED/,
     wide: /1 of 3 series refused by storage/,
   };

@@ -161,11 +161,11 @@ function disconnected(): TimbalaError {
 
 const plainText = { 'content-type': 'text/plain; charset=utf-8', 'x-content-type-options': 'nosniff' };
 
-function answerNotFound(reply: FastifyReply, headers: Readonly<Record<string, string>>): void {
+function answerNotFound(reply: FastifyReply, headers: Readonly<Record<string, string>>, advice?: string): void {
   void reply
     .code(404)
     .headers({ ...headers, ...plainText })
-    .send('404 page not found\n');
+    .send(`404 page not found${advice ? `; ${advice}` : ''}\n`);
 }
 
 const unparsed: Readonly<Record<string, readonly [status: string, text: string]>> = {
@@ -213,7 +213,7 @@ export class SocketHttp implements Http {
     host: string,
     port: number,
     routes: readonly HttpRoute[],
-    { headers = () => ({}), tls }: HttpOptions = {},
+    { headers = () => ({}), adviceForPath, tls }: HttpOptions = {},
   ): Promise<HttpServer> {
     // Loaded only if it is used: most nodes run without TLS.
     const secure = tls && (await import('./tls.ts')).secureServer(tls);
@@ -240,7 +240,7 @@ export class SocketHttp implements Http {
     server.removeAllContentTypeParsers();
     // A body stays in its socket until a handler reads it.
     server.addContentTypeParser('*', (_request, _payload, done) => done(null));
-    server.setNotFoundHandler((_request, reply) => answerNotFound(reply, headers()));
+    server.setNotFoundHandler(({ url }, reply) => answerNotFound(reply, headers(), adviceForPath?.(url)));
     for (const route of routes) {
       // The hook answers the request itself. It never calls its third parameter, so fastify does nothing more.
       const onRequest = (request: FastifyRequest, reply: FastifyReply, _next: () => void): void => {

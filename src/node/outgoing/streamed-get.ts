@@ -1,7 +1,8 @@
 // StreamingClient.get. It listens to events, because a stream with an iterator would cost more than reading a usual scrape.
 import type { IncomingMessage } from 'node:http';
-import { errorText, hasCode, hourMs, reportIfBug, TimbalaError } from '../../base/index.ts';
+import { hasCode, hourMs, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { StreamingClient } from '../../ports/index.ts';
+import { explainedFailure, networkReason } from './failures.ts';
 import { proxyFor, through } from './proxies.ts';
 import { startRequest } from './request.ts';
 
@@ -21,7 +22,7 @@ export const streamedGet: StreamingClient['get'] = (url, options, signal, listen
     };
     const fail = (cause: unknown): void => {
       reportIfBug(cause);
-      const text = received ? `the answer broke off: ${errorText(cause)}` : errorText(cause);
+      const text = received ? `the answer broke off: ${networkReason(cause)}` : explainedFailure(cause, url.protocol);
       end(new TimbalaError('HTTP_NOT_SENT', `${text}${through(proxy)}`, { cause }));
     };
     const guarded =

@@ -1,5 +1,6 @@
 // What a failed request to a bucket means: the code of the port, a remedy, and whether another attempt may succeed.
-import { errorMessage, kib, reportIfBug } from '../../base/index.ts';
+import { kib, reportIfBug } from '../../base/index.ts';
+import { networkReason } from '../outgoing/failures.ts';
 import { TunnelRefused } from '../outgoing/request.ts';
 import type { BucketAddress } from './bucket-address.ts';
 import type { BucketAnswer } from './exchange.ts';
@@ -100,7 +101,7 @@ export function listFailure(failure: BucketFailure, { bucket, prefix, repeatsBuc
 export function connectionFailure(error: unknown): BucketFailure {
   reportIfBug(error);
   const errno = error instanceof Error && 'code' in error ? String(error.code) : '';
-  const failure = { code: 'OBJECTS_FAILED', reason: errorMessage(error), mayPass: false } as const;
+  const failure = { code: 'OBJECTS_FAILED', reason: networkReason(error), mayPass: false } as const;
   if (error instanceof TunnelRefused && error.status < 500) {
     return {
       ...failure,

@@ -1,7 +1,7 @@
 // Reads `scrape_configs` and `scrape_config_files`. Jobs have addresses and secrets, so they stay on their node and never become a
 // document. An unsupported key is a mistake: a skipped job would have no `up`, so no alert would notice.
 import * as z from 'zod';
-import { beside, editDistance, errorText, minuteMs, secondMs } from '../../base/index.ts';
+import { beside, errorText, minuteMs, nearName, secondMs } from '../../base/index.ts';
 import { anyText, ConfigFile, list, section } from '../../documents/yaml/index.ts';
 import {
   checkLogIns,
@@ -139,7 +139,7 @@ function checkKey(key: string, refuse: RefuseKeys): void {
       'let a script write these targets into a file for file_sd_configs, or serve them for http_sd_configs';
     refuse([key], `this discovery is not supported; ${remedy}`);
   }
-  const near = known.find((each) => editDistance(key, each) <= 2);
+  const near = nearName(key, known);
   refuse([key], `is unknown; ${near ? `write ${near}` : 'docs/operating/configuration.md lists the keys of a job'}`);
 }
 

@@ -151,9 +151,15 @@ export class NodeConfiguration {
         consequence: 'the node starts with the rest of the file',
       });
     } else {
-      const { settings, ignored } = file;
+      const { settings, ignored, notes } = file;
       const [{ backup }, { ruleFiles = [] }] = [settings, settings.rules];
-      log.info('config-read', { path, makesBackups: backup !== undefined, ruleFilesCount: ruleFiles.length, ignored });
+      log.info('config-read', {
+        path,
+        makesBackups: backup !== undefined,
+        ruleFilesCount: ruleFiles.length,
+        ignored,
+        ...(notes.length > 0 && { notes }),
+      });
     }
     if (waits) return 'later';
     this.#awaySinceMs = undefined;

@@ -6,6 +6,7 @@ import type { FileLines } from '../../model/index.ts';
 import type { FilesAndChecks } from '../../targets/index.ts';
 import type { FileReading, Guard } from '../feature.ts';
 import { fileSections, type FileSettings, keysAt } from '../sections.ts';
+import { notesOnIgnored } from './ignored-settings.ts';
 import { misnamedSectionIn, ownSections, unknownKeysIn } from './section-names.ts';
 
 /** Plain data, which a worker can send. */
@@ -13,6 +14,8 @@ export interface NodeFile {
   readonly settings: FileSettings;
   /** The sections that mean nothing to this node. */
   readonly ignored: readonly string[];
+  /** For those of Prometheus: the line, and what to use instead. Nothing is wrong with a file that has them. */
+  readonly notes: readonly string[];
   /** One that leaves the rest of the file readable. */
   readonly mistake: string | undefined;
   /** What has no effect, each with its line. */
@@ -70,6 +73,7 @@ export function parseNodeFile(
   return {
     settings,
     ignored: names.filter((name) => !known.includes(name)),
+    notes: notesOnIgnored(file, isScraping),
     mistake: mistake && errorText(mistake),
     warnings: [
       ...unknownKeysIn(file),

@@ -1,6 +1,6 @@
 // Finds sections of the configuration file that were meant for this node, but have a wrong name or place. The node ignores the sections
 // that it does not know, because most are Prometheus's. Without this, a typing error would end backups or alerts unnoticed.
-import { editDistance, type TimbalaError } from '../../base/index.ts';
+import { editDistance, nearName, type TimbalaError } from '../../base/index.ts';
 import type { ConfigFile } from '../../documents/yaml/index.ts';
 import { keysAt } from '../sections.ts';
 
@@ -25,7 +25,7 @@ export function unknownKeysIn(file: ConfigFile): TimbalaError[] {
   const adviceFor = (name: string, known: readonly string[]): string => {
     if (top.includes(name)) return 'it belongs at the top, so remove its indentation';
     if (global.includes(name)) return 'it belongs below global';
-    const near = known.find((each) => editDistance(name, each) <= 2);
+    const near = nearName(name, known);
     return near
       ? `write ${near}`
       : 'see docs/operating/configuration.md, or begin its name with x- if it holds anchors';

@@ -7,6 +7,7 @@ import type { WebAccess, WebAccessPorts } from '../access/index.ts';
 import { AuditLog } from './audit-log.ts';
 import { formatHostPort, type NodeConfig } from '../config.ts';
 import { browserUrl, externalRoutes, webUrlForPeers } from './external-url.ts';
+import { adviceForPath } from './foreign-paths.ts';
 import { byPath, commonHeaders, guarded, type Guards, newFormRoom } from './middleware.ts';
 import { authenticates, openPort, type OpenPort } from './open-ports.ts';
 import { Origins } from '../origins.ts';
@@ -99,7 +100,11 @@ export class HttpFront {
     };
     const reachedRoutes = externalRoutes(byPath(routes.map((route) => guarded(route, allGuards))), externalUrl);
     const headers = (): Readonly<Record<string, string>> => ({ ...access?.headers, ...commonHeaders });
-    this.#server = await http.listen(httpBind.host, httpBind.port, reachedRoutes, { headers, tls: access?.tls });
+    this.#server = await http.listen(httpBind.host, httpBind.port, reachedRoutes, {
+      headers,
+      adviceForPath,
+      tls: access?.tls,
+    });
     access?.serve(this.#server);
     const open = this.openPort;
     if (open) {

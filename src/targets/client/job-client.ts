@@ -34,8 +34,10 @@ export class StatusError extends Error {
   /** From the header Retry-After; 0 without one. */
   readonly retryAfterMs: number;
 
-  constructor(status: number, retryAfter = '') {
+  constructor(status: number, retryAfter = '', isPlainHttp = false) {
     const advice = {
+      // This is how Go's servers and nginx respond to a plain request on a port with TLS.
+      400: isPlainHttp ? '; if it speaks HTTPS, set scheme: https, or use https:// in its URL' : '',
       401: '; check the log-in',
       403: '; check the log-in and its permissions',
       404: '; check the path',
@@ -102,7 +104,7 @@ export class JobClient {
           if (status === 200) return listener.onHead(status, header);
           if (status === 401 && token) this.#token?.noteRefusal(token.authorization);
           if (follows && redirects.has(status)) location = header('location');
-          if (location === '') throw new StatusError(status, header('retry-after'));
+          if (location === '') throw new StatusError(status, header('retry-after'), url.protocol === 'http:');
           return false;
         },
       });
