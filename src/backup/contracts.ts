@@ -4,7 +4,7 @@
 // Time is divided into *spans*: aligned, half-open windows of 2 h, 1 d, 8 d or 32 d (storage/windows.ts). Samples travel as pieces
 // (docs/formats/pieces.md). The *own metrics* are the series that nodes store about themselves. They and the state of rules are *local*:
 // two sites never have the same.
-import type { Digest, Matcher, PieceChunk, PieceWindow, StoredWindow } from '../model/index.ts';
+import type { FormerNode, Digest, Matcher, PieceChunk, PieceWindow, StoredWindow } from '../model/index.ts';
 
 /** A delete that a store remembers. */
 export interface RememberedDelete {
@@ -34,6 +34,8 @@ export interface Recalled extends BackupMemory {
   /** Only of a single node: how many runs it has begun, and the id of the directory of which its own is a copy. */
   readonly runsCount?: number;
   readonly copyOf?: string | undefined;
+  /** Only of a cluster: the single nodes that have become its members. */
+  readonly grownFrom?: readonly FormerNode[];
 }
 
 /** What a run asks its origin to remember. */

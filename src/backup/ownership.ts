@@ -1,5 +1,8 @@
 // Whether a cluster may make backups in a place. It may not if the place is another cluster's, if another copy of this node uses it, or if
 // it has lost the backups that the cluster remembers there. `--take-over` overrules all three.
+//
+// A cluster inherits the place of a single node that has become its member, under the condition on which that node could have gone on:
+// no other copy of it has begun a backup there.
 import { hasCode, TimbalaError } from '../base/index.ts';
 import { getIfThere, type ObjectStore } from '../ports/index.ts';
 import type { Recalled, RunningOrigin } from './contracts.ts';
@@ -28,9 +31,13 @@ export class Ownership {
     this.#id = id;
   }
 
-  /** Writes nothing to the place. Throws BACKUP_OTHER_OWNER, BACKUP_PLACE_LOST. */
-  async check(history: History): Promise<void> {
-    await this.#inspect(history, false);
+  /**
+   * Returns the ids of the nodes from which the cluster has grown. Writes nothing to the place.
+   * Throws BACKUP_OTHER_OWNER, BACKUP_PLACE_LOST.
+   */
+  async check(history: History): Promise<string[]> {
+    const { grownFrom = [] } = (await this.#inspect(history, false)).recalled;
+    return grownFrom.map(({ id }) => id);
   }
 
   /** For a run. Returns its `runsCount`, which the node has on disk by then. Throws as `check` does. */
@@ -54,8 +61,9 @@ export class Ownership {
     const recalled = await this.#origin.remember({});
     const owner = await this.#readOwner();
     if (takesOver) return { owner, recalled };
-    if (owner && owner.id !== this.#id) throw this.#foreign(owner, recalled);
-    if (this.#runsCountIn(history) > (recalled.runsCount ?? Infinity)) {
+    const former = recalled.grownFrom?.find(({ id }) => id === owner?.id);
+    if (owner && owner.id !== this.#id && !former) throw this.#foreign(owner, recalled);
+    if (this.#runsCountIn(history, former?.id) > ((former ?? recalled).runsCount ?? Infinity)) {
       throw new TimbalaError(
         'BACKUP_OTHER_OWNER',
         `${objects.place} has a backup that another copy of this node has made: the disk was cloned, or set back. Give a clone its ` +
@@ -88,11 +96,8 @@ export class Ownership {
     return new TimbalaError('BACKUP_OTHER_OWNER', `${what}. ${remedy}`);
   }
 
-  #runsCountIn({ lists }: History): number {
-    return lists.reduce(
-      (most, { origin, runsCount = 0 }) => (origin === this.#id ? Math.max(most, runsCount) : most),
-      0,
-    );
+  #runsCountIn({ lists }: History, id = this.#id): number {
+    return lists.reduce((most, { origin, runsCount = 0 }) => (origin === id ? Math.max(most, runsCount) : most), 0);
   }
 
   /** Nodes remember a place by this hash, so that they do not store its address. */

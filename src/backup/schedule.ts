@@ -71,6 +71,8 @@ export class BackupSchedule {
   readonly #sightings = new WeakMap<KnownList, Sighting>();
   /** The cluster that may use the place as `#history` has it. */
   #checkedId: string | undefined;
+  /** The single nodes from which it has grown. Their backups count as its own. */
+  #formerIds: readonly string[] = [];
   #last: KnownList | undefined;
   #held: readonly HeldBackup[] = [];
   /** Why the last prune of this node could not remove all that it should. */
@@ -116,7 +118,10 @@ export class BackupSchedule {
 
   get #dueMs(): number {
     const { everyMs, atMs } = this.#settings;
-    return this.#last ? (Math.floor((this.#last.beganMs - atMs) / everyMs) + 1) * everyMs + atMs : 0;
+    if (!this.#last) return 0;
+    // The cluster may have grown from a clone of a disk. An original that still runs gets the first turn, and so keeps its place.
+    const delayMs = this.#formerIds.includes(this.#last.origin) ? turnMs : 0;
+    return (Math.floor((this.#last.beganMs - atMs) / everyMs) + 1) * everyMs + atMs + delayMs;
   }
 
   #lookIn(delayMs: number): void {
@@ -195,11 +200,13 @@ export class BackupSchedule {
       const writtenMs = clock.monotonicMs() - Math.max(0, clock.nowMs() - list.writtenMs);
       this.#sightings.set(list, { isFromFuture: list.beganMs > clock.nowMs() + skewMsMax, writtenMs });
     }
-    if (this.#checkedId !== id) await new Ownership(objects, origin, id).check(history);
+    if (this.#checkedId !== id) this.#formerIds = await new Ownership(objects, origin, id).check(history);
     this.#checkedId = id;
     const isPast = (list: KnownList): boolean =>
       !this.#sightings.get(list)?.isFromFuture && list.beganMs <= clock.nowMs() + skewMsMax;
-    this.#last = history.lists.find((list) => list.state === 'complete' && list.origin === id && isPast(list));
+    this.#last = history.lists.find(
+      (list) => list.state === 'complete' && [id, ...this.#formerIds].includes(list.origin) && isPast(list),
+    );
     this.#held = await readHeld(objects, history);
   }
 

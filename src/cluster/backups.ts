@@ -2,8 +2,8 @@
 // that a share must pass. What the members say to each other is opaque here. Every question first brings their cluster states together,
 // so a member knows all deletes that the asking node knows.
 import { partitionsBytes, partitionsCount, TimbalaError } from '../base/index.ts';
-import type { ReadSegment } from '../model/index.ts';
-import { pendingProposals } from './cluster-state/index.ts';
+import type { FormerNode, ReadSegment } from '../model/index.ts';
+import { entryFields, pendingProposals } from './cluster-state/index.ts';
 import { bytes, struct } from './codec.ts';
 import type { DeleteRequest, NodeName, StateHash } from './contracts.ts';
 import { replicasCount } from './decisions.ts';
@@ -57,6 +57,11 @@ export class MemberForBackups {
 
   get id(): string {
     return this.#state.clusterState.clusterId;
+  }
+
+  /** The single nodes that have brought their samples into this cluster, also those that have left it since. */
+  get grownFrom(): FormerNode[] {
+    return this.#state.clusterState.entries.flatMap((entry) => entryFields.grownFrom.of(entry) ?? []);
   }
 
   /** The active members, in the same order on all of them. */

@@ -19,7 +19,7 @@
 // - No node starts under a name that another process is using (name-conflicts.ts).
 import { fallBackTo, settleAll, TimbalaError } from '../base/index.ts';
 import { Candidacy } from './candidacy.ts';
-import { acksAlone, acksForNow, ClusterState, type Member, soleActive } from './cluster-state/index.ts';
+import { acksAlone, acksForNow, ClusterState, entryFields, type Member, soleActive } from './cluster-state/index.ts';
 import type { LocalStore, NodeName, PeerLinks, StoreId } from './contracts.ts';
 import { ownEdition } from './formats.ts';
 import { answerWithoutCluster, askAround, type Neighbourhood, introduce } from './introduction.ts';
@@ -55,10 +55,13 @@ export interface Beginning {
  * Saves the cluster state before it returns it. Throws CLUSTER_CLONE, CLUSTER_NAME_IN_USE, and CLUSTER_NOT_FOUND, after which the
  * caller should try again.
  */
-export async function clusterStateAtStart(options: ClusterNodeOptions, ports: ClusterPorts): Promise<Beginning> {
+export async function clusterStateAtStart(given: ClusterNodeOptions, ports: ClusterPorts): Promise<Beginning> {
   const { store, log } = ports;
   const saved = await store.loadState('record');
   const own = saved && ClusterState.decode(saved);
+  // A directory grows only once. The clone of a member still has the single node's files, but its store has no entry.
+  const entry = own?.entries.find((member) => member.store === store.id);
+  const options = own ? { ...given, grownFrom: entryFields.grownFrom.of(entry) } : given;
   if (!own || !isKnown(own, options.name, store.id)) {
     const search = new Search(own, await isEmptyStore(store), options, ports);
     return { clusterState: await save(store, await search.run()) };

@@ -1,5 +1,6 @@
 // Settings of a cluster node, and its ports to everything outside.
 import { type DocumentSet } from '../documents/index.ts';
+import type { FormerNode } from '../model/index.ts';
 import type { Clock, Log, Random } from '../ports/index.ts';
 import type { Liveness, LocalStore, NodeName, PeerLinks } from './contracts.ts';
 import { type Decisions, decisions } from './decisions.ts';
@@ -25,6 +26,8 @@ export interface ClusterNodeOptions {
   readonly peers: readonly string[];
   /** Undefined: the node leaves the cluster's retention as it is. */
   readonly retention?: RetentionWish | undefined;
+  /** The single node whose directory this was, unless it is a copy. */
+  readonly grownFrom?: FormerNode | undefined;
   readonly partitionsCount: number;
   readonly place: Place;
   readonly timing?: Partial<ClusterTiming>;

@@ -34,7 +34,7 @@ export function continued(own: ClusterState, options: ClusterNodeOptions, store:
   const previous = own.member(options.name);
   const lostStores = [...new Set([...(previous?.lostStores ?? []), ...(previous ? [previous.store] : [])])].sort();
   return own.with({
-    ...ownEntry(options, store),
+    ...ownEntry(options, store, previous),
     state: 'active',
     version: (previous?.version ?? 0) + 1,
     alone: previous && previous.alone > 0 ? previous.alone : soleActive,
@@ -59,10 +59,11 @@ export function joiningEntry(
 ): Member {
   const previous = clusterState.member(options.name);
   const lost = previous && previous.state !== 'left' ? [previous.store] : [];
+  const entry = ownEntry(options, store, previous);
   return {
-    ...ownEntry(options, store),
+    ...entry,
     // Without the fences of the former store, a refused delete that they have made void would return.
-    ...entryFields.fences.set({ rest: new Uint8Array(0) }, entryFields.fences.of(previous)),
+    ...entryFields.fences.set(entry, entryFields.fences.of(previous)),
     version: (previous?.version ?? 0) + 1,
     alone: hasAcknowledged ? soleActive : 0,
     lostStores: [...new Set([...(previous?.lostStores ?? []), ...lost])].sort(),
@@ -71,8 +72,9 @@ export function joiningEntry(
   };
 }
 
-function ownEntry(options: ClusterNodeOptions, store: StoreId): Member {
-  const { name, address, zone, weight } = options;
+/** `previous`: the entry that it replaces. The cluster keeps its right to the backups if that directory is lost. */
+function ownEntry(options: ClusterNodeOptions, store: StoreId, previous?: Member): Member {
+  const { name, address, zone, weight, grownFrom = entryFields.grownFrom.of(previous) } = options;
   return {
     name,
     store,
@@ -87,6 +89,6 @@ function ownEntry(options: ClusterNodeOptions, store: StoreId): Member {
     lostStores: [],
     cleared: [],
     storedUntilMs: 0,
-    rest: new Uint8Array(0),
+    ...entryFields.grownFrom.set({ rest: new Uint8Array(0) }, grownFrom),
   };
 }

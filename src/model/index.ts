@@ -44,6 +44,7 @@ export { appendSamples, mergeSamples } from './merge-samples.ts';
 export { compileRegex, Matcher, type MatchOperator, nameMatcher } from './matcher.ts';
 export { groupsOfMatch, type MatchedGroups, replacerOf } from './regex-replacement.ts';
 export {
+  type FormerNode,
   type CheckedPiece,
   liesIn,
   type PieceChunk,

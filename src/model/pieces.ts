@@ -38,3 +38,10 @@ export interface CheckedPiece {
   readonly partitions: Uint32Array;
   readonly samplesCount: number;
 }
+
+/** A single node as its backups know it, at the moment at which it became a member of a cluster. */
+export interface FormerNode {
+  readonly id: string;
+  /** How many backups it had begun. */
+  readonly runsCount: number;
+}

@@ -321,6 +321,7 @@ export class NodeServices {
         config: cluster,
         retention,
         isRetentionGiven,
+        grownFrom: this.backups.grownFrom,
         start,
         actors,
         vitals: () => this.reporter.vitals.current,

@@ -221,3 +221,20 @@ test('a node that has lost a day says how to release the backup that has it', as
   assert.match(await timbala(...command.split(' ')), /is no longer held/);
   assert.match(await prune(), new RegExp(`^${name}\nRemoved 1 backup`));
 });
+
+test('a cluster makes the scheduled backup that is due in the location of the node from which it has grown', async (t) => {
+  const [single, place] = [await start(t, new SimDisk(), {}, undefined, -2 * dayMs), newPlace()];
+  await write(single, 1);
+  nameIn(await backUp(single, place));
+  await single.node.close();
+  writeFileSync(`${place}.yml`, `timbala: {backup: {url: ${place}, every: 1d}}`);
+  const [port] = await freePorts(1);
+  const { log } = await start(t, single.disk, {
+    'config-file': `${place}.yml`,
+    'gossip-bind-addr': `127.0.0.1:${port}`,
+  });
+  const outcome = (): string | undefined =>
+    [...log.lines, ...log.infos].find(({ event }) => /^backup-(?:done|failed)/.test(event))?.event;
+  await until(() => outcome() !== undefined, 'the schedule has run');
+  assert.equal(outcome(), 'backup-done');
+});

@@ -1,7 +1,19 @@
 // Fields that were added to a member's entry after release 0.2.0 (docs/formats/record.md). They lie in the bytes that earlier
 // releases pass on unread, so members of both versions agree on the cluster state. A field with its default value takes no bytes.
 import { compareBytes } from '../../base/index.ts';
-import { boolean, bytes, type Codec, decode, encode, integer, list, struct, text, uvarint } from '../codec.ts';
+import {
+  boolean,
+  bytes,
+  type Codec,
+  decode,
+  encode,
+  integer,
+  list,
+  optional,
+  struct,
+  text,
+  uvarint,
+} from '../codec.ts';
 import { encodeExtensions, tryDecodeExtensions } from './extensions.ts';
 
 export const deleteCodec = struct({ id: text, matchers: bytes, fromMs: integer, toMs: integer });
@@ -46,4 +58,6 @@ export const entryFields = {
   wantsToLeave: new EntryField(3, boolean, false),
   /** The `--retention` with which it joined, if that was shorter than the cluster's and so was not applied (retention.ts). */
   ignoredRetentionMs: new EntryField(4, uvarint, 0),
+  /** The single node that its directory was before. The cluster continues the backups of that node (backup/ownership.ts). */
+  grownFrom: new EntryField(5, optional(struct({ id: text, runsCount: uvarint })), undefined),
 };

@@ -157,7 +157,7 @@ export class BackupCoordinator {
 
   async #remember({ place, runsCount = 0 }: RunNews): Promise<Recalled> {
     const memory = await this.#unite({ places: place === undefined ? [] : [place] });
-    if (this.#options.member) return memory;
+    if (this.#options.member) return { ...memory, grownFrom: this.#options.member().grownFrom };
     const runs = this.#identity.raise(runsCount);
     return { ...memory, runsCount: runs.runsCount, copyOf: runs.copyOf };
   }

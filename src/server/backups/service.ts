@@ -2,6 +2,7 @@
 import type { SettingsPage } from '../../api/index.ts';
 import type { BackupSettings, RememberedDelete, ScheduleStatus } from '../../backup/index.ts';
 import { errorMessage, reportIfBug } from '../../base/index.ts';
+import type { FormerNode } from '../../model/index.ts';
 import type { FeatureProblems, FileInForce, NodeFeature, NodeView } from '../feature.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import type { NodeRoute } from '../route.ts';
@@ -13,6 +14,8 @@ import { backupRoutes } from './routes.ts';
 import { SingleIdentity } from './single-identity.ts';
 
 export class BackupService implements NodeFeature<BackupSettings | undefined> {
+  /** On a member: the single node that has made backups from this directory. */
+  readonly grownFrom: FormerNode | undefined;
   readonly #options: BackupServiceOptions;
   readonly #identity: SingleIdentity;
   #coordinator: Promise<BackupCoordinator> | undefined;
@@ -24,7 +27,8 @@ export class BackupService implements NodeFeature<BackupSettings | undefined> {
     this.#options = options;
     this.#identity = new SingleIdentity(options.disk, options.random);
     try {
-      if (!options.member) this.#identity.settle();
+      if (options.member) this.grownFrom = this.#identity.former();
+      else this.#identity.settle();
     } catch (error) {
       reportIfBug(error);
       // The first backup tries again, and fails if the cause is still there.

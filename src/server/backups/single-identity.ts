@@ -4,6 +4,7 @@
 // clone of the whole disk can't see that. But every list has the number of runs that its node has begun, so a clone finds a list with a
 // higher number than its own as soon as the other has made a backup.
 import { hasCode, utf8Text } from '../../base/index.ts';
+import type { FormerNode } from '../../model/index.ts';
 import { type Disk, type Random, randomHex } from '../../ports/index.ts';
 import { stateFiles, StateFiles } from '../../storage/index.ts';
 
@@ -42,6 +43,13 @@ export class SingleIdentity {
     if (noted?.id !== id) return this.#save({ id, directory, runsCount: 0 });
     if (noted.directory === directory) return noted;
     return this.#save({ id: this.#drawId(), directory, runsCount: 0, copyOf: id });
+  }
+
+  /** For a member. Undefined unless the files prove that this very directory has the id. Writes nothing, and throws as `current` does. */
+  former(): FormerNode | undefined {
+    const [bytes, noted] = [this.#files.load(stateFiles.backupId.name), this.#load()];
+    const isOriginal = bytes && noted?.id === utf8Text(bytes) && noted.directory === this.#disk.identity();
+    return isOriginal ? { id: noted.id, runsCount: noted.runsCount } : undefined;
   }
 
   /** The number only grows. */

@@ -1,6 +1,6 @@
 // This node as a member of its cluster. It opens the node's store, connections and gossip, and runs the cluster's
 // protocols over them. It looks for the cluster until it finds one. Until then, every request gets CLUSTER_NOT_JOINED.
-import { defaultTenant, type WantedRetention, type WriteSender } from '../../model/index.ts';
+import { type FormerNode, defaultTenant, type WantedRetention, type WriteSender } from '../../model/index.ts';
 import { type DocumentSet } from '../../documents/index.ts';
 import { errorMessage, hasCode, partitionsCount, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
 import {
@@ -55,6 +55,7 @@ export interface ClusterMemberOptions {
   readonly retention: RetentionOption;
   /** False if the retention time is only the default. */
   readonly isRetentionGiven: boolean;
+  readonly grownFrom: FormerNode | undefined;
   readonly start: StorageStart;
   readonly actors: StorageActors;
   readonly vitals: () => MemberVitals;
@@ -262,14 +263,24 @@ export class ClusterMember {
   }
 
   #startNode(): Promise<ClusterNode> {
-    const { config, retention, isRetentionGiven } = this.#options;
+    const { config, retention, isRetentionGiven, grownFrom } = this.#options;
     const { clock, random, log } = this.#ports;
     const { ingester } = this.#options.actors;
     const address = peerAddressText(config.gossipAdvertise);
     const peers = config.peers.map(peerAddressText);
     const wish = { durationMs: retention.timeMs, isGiven: isRetentionGiven };
     return ClusterNode.start(
-      { name: this.#name, address, zone: config.zone, weight, peers, retention: wish, partitionsCount, place },
+      {
+        name: this.#name,
+        address,
+        zone: config.zone,
+        weight,
+        peers,
+        retention: wish,
+        grownFrom,
+        partitionsCount,
+        place,
+      },
       {
         store: this.#opened.store,
         links: this.#links,
