@@ -1,6 +1,6 @@
 // The runtime is Node 24, pinned by the per-platform packages in node_modules. A newer npm puts their `node` first on the
 // PATH of its scripts; a script that begins under an older Node starts itself again under the pinned one.
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
@@ -11,7 +11,7 @@ const nodeMajorMin = 24;
 /** Has the id of the process that has started this one under the pinned Node. */
 const launcherVariable = 'PINNED_NODE_LAUNCHER';
 
-export function pinnedNode() {
+function installedNode() {
   const platform = process.platform === 'win32' ? 'win' : process.platform;
   const name = process.platform === 'win32' ? 'node.exe' : 'node';
   try {
@@ -24,6 +24,39 @@ export function pinnedNode() {
   }
 }
 
+/** Undefined if it starts. npm also installs it on systems whose C library it can't use. */
+function whyNotStarting(node) {
+  if (node === process.execPath) return undefined;
+  const { status, signal, error, stderr } = spawnSync(node, ['--version'], { encoding: 'utf8' });
+  return status === 0
+    ? undefined
+    : (error?.code ?? (stderr.trim().split('\n')[0] || signal || `exit status ${status}`));
+}
+
+/** Undefined if it is not installed, or does not start on this system. */
+export function pinnedNode() {
+  const node = installedNode();
+  return node && whyNotStarting(node) === undefined ? node : undefined;
+}
+
+/** What to install where there is no pinned Node. `failure`: why the installed one does not start. Exported for tests. */
+export function installAdvice(system, failure) {
+  const install = `Install Node ${nodeMajorMin} or newer`;
+  if (failure === undefined) {
+    if (system.startsWith('darwin'))
+      return `No Node is bundled for macOS. ${install}, for example with \`brew install node\`.`;
+    if (!['linux-x64', 'linux-arm64', 'win32-x64'].includes(system))
+      return `No Node is bundled for ${system}. ${install}.`;
+    return `The bundled Node is not installed. ${install}, or repeat \`npm ci\` or \`npm install\` with --include=optional.`;
+  }
+  // The file exists, so what is missing is the loader of glibc.
+  if (/ENOENT|Error relocating/.test(failure))
+    return `The bundled Node needs glibc, which this system lacks. ${install} from your distribution: on Alpine, \`apk add nodejs\`.`;
+  if (/GLIBC|CXXABI/.test(failure))
+    return `The bundled Node needs glibc 2.28 or newer (${failure}). Upgrade the system, or run Timbala in a container.`;
+  return `The bundled Node does not start (${failure}). ${install}.`;
+}
+
 /**
  * Starts the calling script again under the pinned Node where this one is too old, and then never resolves: this process only
  * hands signals on and ends as the other one does. Resolves at once where this Node is new enough.
@@ -32,9 +65,10 @@ export async function ensureRuntime() {
   if (Number(process.versions.node.split('.')[0]) >= nodeMajorMin) return;
   const node = pinnedNode();
   if (!node) {
+    const installed = installedNode();
+    const advice = installAdvice(`${process.platform}-${process.arch}`, installed && whyNotStarting(installed));
     console.error(
-      `NODE_TOO_OLD: this is Node ${process.versions.node}; Timbala needs ${nodeMajorMin} or newer. ` +
-        'Run `npm ci` (it brings one on Linux and Windows) or install Node 24.',
+      `NODE_TOO_OLD: this is Node ${process.versions.node}; Timbala needs ${nodeMajorMin} or newer. ${advice}`,
     );
     process.exit(1);
   }
