@@ -176,14 +176,25 @@ test('values add to the defaults of a pod, and to its zone', { skip: withoutHelm
   ]);
 });
 
-test('the alerts and the dashboard become objects as they are', { skip: withoutHelm }, () => {
-  const dashboard = { 'timbala.json': read(repositoryRoot, 'deploy', 'dashboard.json') };
-  const alerts = parse(read(repositoryRoot, 'deploy', 'alerts.yml'));
-  assert.partialDeepStrictEqual(manifestsOf(render(watched)), [
-    { kind: 'ConfigMap', metadata: { labels: { grafana_dashboard: '1' } }, data: dashboard },
-    { kind: 'PrometheusRule', metadata: { labels: watched.prometheusRule.labels }, spec: alerts },
-  ]);
-});
+test(
+  'the alerts and the dashboard become objects, with runbooks at the address of the nodes',
+  { skip: withoutHelm },
+  () => {
+    const dashboard = { 'timbala.json': read(repositoryRoot, 'deploy', 'dashboard.json') };
+    const alerts = parse(
+      read(repositoryRoot, 'deploy', 'alerts.yml').replaceAll('{{ $externalURL }}', 'https://a.example/b'),
+    );
+    assert.match(
+      JSON.stringify(manifestsOf(render(watched))),
+      /"http:\/\/[\w.-]+\.svc:9080\/docs\/operating\/alerts.md#/,
+    );
+    const options = { 'web-external-url': 'https://a.example/b/' };
+    assert.partialDeepStrictEqual(manifestsOf(render({ ...watched, options })), [
+      { kind: 'ConfigMap', metadata: { labels: { grafana_dashboard: '1' } }, data: dashboard },
+      { kind: 'PrometheusRule', metadata: { labels: watched.prometheusRule.labels }, spec: alerts },
+    ]);
+  },
+);
 
 test(
   'more replicas, zones or rules restart no pod, and zones never restart by themselves',

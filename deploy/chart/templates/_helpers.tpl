@@ -68,6 +68,10 @@ app.kubernetes.io/name: {{ include "timbala.name" . }}
 {{- end }}
 {{- end }}
 
+{{- define "timbala.ingressUrl" -}}
+http{{ if .Values.ingress.tlsSecret }}s{{ end }}://{{ .Values.ingress.host }}
+{{- end }}
+
 {{/* The options that are the same on all nodes, as items of a list. */}}
 {{- define "timbala.options" -}}
 {{- if eq (int .Values.replicas) 1 -}}
@@ -94,7 +98,7 @@ app.kubernetes.io/name: {{ include "timbala.name" . }}
 {{- end }}
 {{- end }}
 {{- if and .Values.ingress.host (not (hasKey .Values.options "web-external-url")) }}
-- {{ printf "--web-external-url=http%s://%s" (empty .Values.ingress.tlsSecret | ternary "" "s") .Values.ingress.host | quote }}
+- {{ include "timbala.ingressUrl" . | printf "--web-external-url=%s" | quote }}
 {{- end }}
 {{- range $option, $value := .Values.options }}
 {{- /* Helm reads an unquoted on or off as true or false. */}}
