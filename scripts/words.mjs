@@ -31,6 +31,27 @@ const patterns = [
   [/\bis (?:no|of no) (?:longer )?(?:address|member|form|selector|question|backlog)\b/i, '"is not a …"'],
 ];
 
+/** Operators search for the terms of their trade, so their pages must not paraphrase them. */
+const operatorPatterns = [
+  [/\blog-ins?\b/i, 'write "authentication", "credentials" or "login"'],
+  [/(?<!certificate )\bauthorit(?:y|ies)\b/i, 'write "CA"'],
+  [/\bcertificates? of (?:the |a )?clients?\b/i, 'write "client certificate"'],
+  [/(?<!by )\bmistakes?\b/i, 'write "error" or "invalid"'],
+  [/\b(?:an|the|its|each|no) answers?\b/i, 'write "response" or "result"'],
+  [/\bprocessors\b/i, 'write "CPUs"'],
+  [/\bthin(?:s|ned|ning)? out\b/i, 'write "downsample" or "prune"'],
+  [/\bsteps? in(?: for\b|[.,;])/i, 'write "fail over"'],
+  [/\b[Tt]he pages? \*[A-Z]/, 'put the name first: "the Status page"'],
+  [/\bany one (?:node )?may fail\b/i, 'write "the cluster survives the loss of one node"'],
+  [/\bin force\b/i, 'write "in effect"'],
+  [/\bfolders?\b/i, 'write "directory"'],
+  [/\bdiscoveries\b/i, 'write "service discovery"'],
+  [/\bgroups? of rules\b/i, 'write "rule group"'],
+  [/\bmend(?:s|ed)?\b/i, 'write "fix"'],
+];
+const operatorPages =
+  /^(?:README|CHANGELOG|docs\/(?:operating\/.*|README|benchmarks|glossary|promql|security|untested))\.md$/;
+
 /** The modules whose comments are checked, too. */
 const checkedModules = [
   'cluster',
@@ -67,8 +88,9 @@ export function commentsOf(source) {
     .join('\n');
 }
 
-/** What is wrong with the prose of a text, each with the number of its line. Exported for tests. */
-export function* proseProblems(text) {
+/** What is wrong with the prose of a text, each with the number of its line. `file` decides which patterns apply. Exported for tests. */
+export function* proseProblems(text, file = '') {
+  const searched = operatorPages.test(file) ? [...patterns, ...operatorPatterns] : patterns;
   const lines = withoutBlocks(text).split('\n');
   let isAllowed = false;
   let sentence = '';
@@ -80,7 +102,7 @@ export function* proseProblems(text) {
       continue;
     }
     const prose = line.replace(/`[^`]*`/g, 'x').replace(/\]\([^)]*\)/g, ']');
-    for (const [pattern, advice] of patterns) {
+    for (const [pattern, advice] of searched) {
       const [found] = pattern.exec(prose.replace(/^[\s|*\d.-]+/, '')) ?? [];
       if (found) yield [index + 1, `"${found.trim().slice(0, 60)}": ${advice}`];
     }
@@ -100,7 +122,7 @@ export function* proseProblems(text) {
 
 export function* wordProblems() {
   for (const file of documents()) {
-    for (const [line, problem] of proseProblems(readFileSync(join(root, file), 'utf8'))) {
+    for (const [line, problem] of proseProblems(readFileSync(join(root, file), 'utf8'), file)) {
       yield `WORDS: ${file}:${line}: ${problem}. To allow it, add ${allowance}`;
     }
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { commentsOf, proseProblems } from './words.mjs';
 
-const linesWithProblems = (text) => Array.from(proseProblems(text), ([line]) => line);
+const linesWithProblems = (text, file) => Array.from(proseProblems(text, file), ([line]) => line);
 
 test('riddles are found, and plain sentences are not', () => {
   for (const riddle of [
@@ -26,6 +26,16 @@ test('riddles are found, and plain sentences are not', () => {
   ]) {
     assert.deepEqual(linesWithProblems(`# Title\n\n${plain}\n`), [], plain);
   }
+});
+
+test('pages for operators must use the terms of the trade, except in code and in the targets of links', () => {
+  for (const text of ['Add a log-in.', 'Trust your authority.', 'Open the page *Status*.', 'The others step in.']) {
+    for (const file of ['README.md', 'docs/operating/senders/alloy.md'])
+      assert.deepEqual(linesWithProblems(text, file), [1], text);
+    assert.deepEqual(linesWithProblems(text, 'docs/decisions/0024-log-in.md'), [], text);
+  }
+  for (const text of ['[Log in](log-in.md) first.', 'Set `--processors`.', 'Follow the steps in the guide.'])
+    assert.deepEqual(linesWithProblems(text, 'README.md'), [], text);
 });
 
 test('a sentence can be allowed, and the next paragraph is checked again', () => {

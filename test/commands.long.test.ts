@@ -61,6 +61,7 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
     'timbala cluster status',
     'timbala backup verify --from=s3:',
   ],
+  'test/e2e/small-team.long.test.ts': ['timbala --peers=', 'timbala cluster may-stop'],
   'test/install/chart.ts': ['helm upgrade --install'],
   'test/install/deb.ts': [
     'dpkg --install',
@@ -103,6 +104,7 @@ const unproved: Readonly<Record<string, string>> = {
   'docker ':
     'needs a container engine; test/install/containers.ts builds the image without one, and checks compose.yaml',
   'for pod in $(kubectl ': 'needs a Kubernetes cluster; test/install/chart.ts runs its may-stop beside real nodes',
+  'kubectl debug ': 'needs a kubelet; this file imports the data of a real Prometheus without one',
   'kubectl ': 'needs a Kubernetes cluster; test/install/containers.ts checks kubernetes.yaml',
 };
 
@@ -320,7 +322,7 @@ test('samples of a VictoriaMetrics are imported', { skip: withoutVictoria || wit
   }
 });
 
-test('three nodes become a cluster with a log-in, and report its status', async () => {
+test('three nodes become a cluster with authentication, and report its status', async () => {
   const ownAddress = '127.0.0.1';
   await run(here.makeAuthority);
   await run(here.makeCertificate, { '10.0.0.1': ownAddress });

@@ -1,6 +1,9 @@
 // Walks docs/operating/production.md: its files and commands as they stand, with other addresses and folders, and without systemd.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -39,7 +42,13 @@ test('the way from nothing ends in a secured cluster with a backup', { skip: wit
     'web.yml',
     webText.replaceAll('HASH', () => hashSync('PASSWORD', 4)),
   );
-  write('timbala.yml', configText.replace('https://s3.example', s3.endpoint));
+  const exporter = createServer((_, response) =>
+    response.setHeader('Content-Type', 'text/plain').end('node_load1 1\n'),
+  );
+  await once(exporter.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => exporter.close());
+  const target = `127.0.0.1:${(exporter.address() as AddressInfo).port}`;
+  write('timbala.yml', configText.replace('https://s3.example', s3.endpoint).replaceAll(/10\.0\.0\.\d:9100/g, target));
   const { AWS_ACCESS_KEY_ID: key = '', AWS_SECRET_ACCESS_KEY: secret = '' } = s3.environment;
   write('s3-keys', keysText.replace('KEY', key).replace('SECRET', secret));
 
@@ -68,7 +77,7 @@ test('the way from nothing ends in a secured cluster with a backup', { skip: wit
 
   const exported = command('export NODE_EXTRA_CA_CERTS').replace('10.0.0.1:9080', node);
   const run = (line: string, replacements = {}): Promise<string> => shell.run(`${exported}; ${line}`, replacements);
-  await eventually(() => run(command('timbala cluster status')), /(?:active[^]*){4}Any one node may fail/i);
+  await eventually(() => run(command('timbala cluster status')), /survives the loss of one node(?:[^]*active){4}/);
   await eventually(
     () => run(command('timbala backup verify --from=s3:'), { 'https://s3.example': s3.endpoint }),
     /^(?!AssertionError)/,
@@ -77,8 +86,9 @@ test('the way from nothing ends in a secured cluster with a backup', { skip: wit
     shell.run(`curl -s --cacert ca.crt -u ${user} 'https://${node}/api/v1/${path}'`);
   assert.doesNotMatch(
     await curl('grafana:PASSWORD', 'status/node'),
-    /"level":"error"|open to|without (?:a )?(?:log-in|protection)/i,
+    /"level":"error"|open to|without (?:a )?(?:authentication|protection)/i,
   );
+  await eventually(() => curl('grafana:PASSWORD', 'query?query=node_load1'), /"job":"node"/);
   assert.match(await curl('grafana:wrong', 'query?query=up'), /LOG_IN_REFUSED/);
   assert.match(await curl('prometheus:PASSWORD', 'query?query=up'), /ROLE_MISSING/);
 

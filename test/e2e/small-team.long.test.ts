@@ -1,11 +1,12 @@
 // Walks docs/operating/small-team.md: pastes each of its blocks into bash, with other ports and another home, and checks what the page says
 // after it. The node exporter, Alertmanager and Prometheus are real. Each test continues where the one before it has ended.
+// The recipes to which the page links at its end are then tried on this node.
 import assert from 'node:assert/strict';
 import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { dayMs } from '../../src/base/index.ts';
-import { blocksOf, pages, walkedPage } from '../support/documented-commands.ts';
+import { blocksOf, command, pages, walkedPage } from '../support/documented-commands.ts';
 import { freeAddress, freeAddresses } from '../support/ports.ts';
 import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { findPrometheus, findProgram, repositoryRoot, startPrometheus } from '../support/servers.ts';
@@ -22,6 +23,7 @@ const directory = temporaryDirectory('small-team');
 const [exporter = '', alertmanager = '', ...gossip] = await freeAddresses(5);
 const servers: ServerProcess[] = [];
 
+const [stopNode] = /(?<=`)kill \$![^`]+/.exec(page) ?? assert.fail('the page does not say how to stop the node');
 const unread = blocksOf(page, 'sh');
 /** The next block of the page. It must contain this text. */
 function next(text: string): string {
@@ -55,14 +57,14 @@ const query = (text: string, user?: string, address?: string): string =>
   ask(`query?query=${encodeURIComponent(text)}`, user, address);
 const dataOf = async (line: string) => JSON.parse(await terminal.paste(line)).data;
 
-function startServer(command: string, address: string, ...options: string[]): Promise<ServerProcess> {
+function startServer(program: string, address: string, ...options: string[]): Promise<ServerProcess> {
   return ServerProcess.start({
-    name: command,
-    command,
+    name: program,
+    command: program,
     commandArguments: [`--web.listen-address=${address}`, ...options],
     url: `http://${address}`,
     readyPath: '/metrics',
-    logFile: join(directory, `${command}.log`),
+    logFile: join(directory, `${program}.log`),
   });
 }
 
@@ -74,6 +76,7 @@ after(async () => {
 
 suite('one node for a small team', { skip }, () => {
   let firstStep = '';
+  let startNode = '';
 
   before(async () => {
     const config = join(directory, 'alertmanager.yml');
@@ -91,7 +94,8 @@ suite('one node for a small team', { skip }, () => {
     assert.equal((await terminal.paste(next('> web.yml'))).match(/: \$2y\$10\$\S{53}$/gm)?.length, 3);
     const checked = await terminal.paste(next('> timbala.yml'));
     for (const count of [/\b1 job\b/, /\b3 rules\b/]) assert.match(checked, count);
-    assert.match(await terminal.paste(next('/-/ready')), /ready/i);
+    startNode = next('/-/ready');
+    assert.match(await terminal.paste(startNode), /ready/i);
     assert.match(await terminal.paste(next('export TIMBALA_HTTP_ADDR')), /^\w{24}\n$/);
   });
 
@@ -138,24 +142,28 @@ suite('one node for a small team', { skip }, () => {
   });
 
   test('a wrong retention hides a sample, and its correction brings it back', async () => {
-    const [write = '', mistype = ''] = next('keep: 1y/keep: 1d').split('\n');
-    const search = next('query=rehearsal');
-    await terminal.paste(write);
+    const search = query('rehearsal[30d]');
+    await terminal.paste(`${ask('import/prometheus')} -d 'rehearsal 1 ${Date.now() - 10 * dayMs}'`);
     assert.match(await terminal.paste(search), /"rehearsal"/);
-    await terminal.paste(mistype);
+    await terminal.paste("sed -i 's/keep: 1y/keep: 1d/' timbala.yml");
     await terminal.pasteUntil(search, /"result":\[\]/);
     await terminal.pasteUntil(
       ask('status/problems'),
       /retention of 24 hours .* hides the samples.*timbala\.yml, line \d+/,
     );
-    await terminal.paste(next('keep: 1d/keep: 1y'));
+    await terminal.paste("sed -i 's/keep: 1d/keep: 1y/' timbala.yml");
     await terminal.pasteUntil(search, /"rehearsal"/);
     await terminal.pasteUntil(ask('status/problems'), /"problems":\[\]/);
   });
 
   test('a lost disk is restored, and backups go on', async () => {
-    await terminal.paste(next('mv data'));
-    assert.match(await terminal.paste(next('timbala restore')), /"task":"trial".*,"0"\]/);
+    await terminal.paste(`${stopNode}\nrm -r data\n${startNode}`);
+    for (const line of [
+      command('timbala restore --from=/mnt/backups/timbala --http-addr'),
+      command('timbala backup --to=/mnt/backups/timbala --take-over'),
+    ])
+      await terminal.paste(line.replace('/mnt/backups/timbala', 'backups').replace(/ --http-addr=\S+/, ''));
+    assert.match(await terminal.paste(query('task_success[30d]')), /"task":"trial".*,"0"\]/);
     // It came after the last backup.
     assert.match(await terminal.paste(query('rehearsal[30d]')), /"result":\[\]/);
     await terminal.paste('timbala backup --to=backups');
@@ -163,8 +171,8 @@ suite('one node for a small team', { skip }, () => {
   });
 
   test('the node grows into a cluster, which outlasts the loss of its disk and continues its backups', async () => {
-    await terminal.paste(next('> gossip.key'));
-    const startMember = next('--peers=');
+    await terminal.paste(command('openssl rand -base64 32 > gossip.key'));
+    const startMember = command('timbala --peers=');
     for (const { terminal: other, folder } of others) {
       await other.paste(firstStep);
       for (const name of ['timbala.yml', 'rules.yml', 'web.yml', 'gossip.key'])
@@ -172,12 +180,14 @@ suite('one node for a small team', { skip }, () => {
       symlinkSync(join(first.folder, 'backups'), join(folder, 'backups'));
       await other.paste(startMember);
     }
-    await terminal.paste(next('kill $!'));
-    const status = await terminal.paste(next('may-stop'));
+    await terminal.paste(`${stopNode}\n${startMember}`);
+    await terminal.pasteUntil('curl -fs http://localhost:9080/-/ready || true', /ready/i);
+    const status = await terminal.paste(command('timbala cluster may-stop'));
     for (const address of gossip) assert.match(status, new RegExp(`${address} .*active`));
-    assert.match(status, /any one node may fail/i);
+    assert.match(status, /survives the loss of one node/);
+    await terminal.paste('timbala backup --to=backups');
 
-    await terminal.paste('kill $! && wait $!\nrm -r data');
+    await terminal.paste(`${stopNode}\nrm -r data`);
     const trial = /"task":"trial".*,"0"\]/;
     for (const { address } of others)
       assert.match(await terminal.paste(query('task_success[30d]', 'alice', address)), trial);
