@@ -1,18 +1,18 @@
 # The manual explains these in docs/operating/kubernetes.md.
 
-# Made of deploy/Dockerfile. A text such as registry.example/timbala:0.3.0, or a map of registry, repository, tag and pullPolicy.
-# Empty: timbala.
+# The image built from deploy/Dockerfile: a string such as registry.example/timbala:0.3.0, or a map of registry, repository, tag and
+# pullPolicy. The default is timbala.
 image:
 
-# Nodes, in all zones together: 1, or 3 and more. Decommission a node before you lower this.
+# The number of nodes across all zones: 1, or at least 3. Decommission a node before you lower this.
 replicas: 3
 # Three or more values of the label topology.kubernetes.io/zone. Set them at the first installation, and add further ones at the end.
 zones: []
 
-# For each node. It divides its memory by itself, and needs at least 384Mi.
+# Resources of each node. A node sizes its caches and buffers from this memory, and needs at least 384Mi.
 memory: 2Gi
 cpu: 500m
-# Further requests and limits. They count before memory and cpu.
+# Additional requests and limits. They take precedence over memory and cpu.
 resources: {}
 # Kubernetes does not let an upgrade change these.
 volume:
@@ -21,23 +21,23 @@ volume:
 # A time, a size, or both: 5y,500GB. Without a size, the samples may take 70% of the volume.
 retention: 5y
 
-# Names of Secrets that you have made. Each of their keys becomes a file in /etc/timbala, so no two may have the same key.
+# Names of existing Secrets. Each of their keys becomes a file in /etc/timbala, so no two may have the same key.
 secrets: []
-# The files are keys of these Secrets.
+# Each file below is the name of a key in one of these Secrets.
 security:
-  # Users, roles and HTTPS.
+  # The web configuration file, for authentication, roles and HTTPS.
   webConfigFile: ''
-  # Whether that file has tls_server_config, and whether it demands certificates of clients. Probes and the hook must know.
+  # Whether that file has tls_server_config, and whether it requires client certificates. The probes and the preStop hook need this.
   https: false
   clientCertificates: false
-  # Encrypts gossip, and makes the log-in of a browser valid at all pods.
+  # Encrypts gossip, and makes a browser's login valid on all pods.
   gossipKeyFile: ''
-  # These three turn on TLS between nodes. The certificate has the names of all pods, such as timbala-0.timbala-nodes.
+  # These three turn on TLS between nodes. The certificate must have the names of all pods, such as timbala-0.timbala-nodes.
   certFile: ''
   keyFile: ''
   caFile: ''
 
-# The configuration file, as a map or as text: jobs, rules, Alertmanagers, backups, the bucket. Nodes read changes without a restart.
+# The configuration file, as a map or as text: jobs, rules, Alertmanagers, backups, the bucket. Nodes reload it without a restart.
 config:
 scrape:
   # Scrapes the jobs in config.
@@ -56,13 +56,13 @@ prometheusOperator:
   configMaps: []
 # Rule files by name, as maps or as text. `rule_files: [/etc/timbala-rules/*]` in config names them all.
 ruleFiles: {}
-# Further options of the nodes, without dashes in front, such as `replica-labels: prometheus_replica`.
+# Additional flags of the nodes, without the leading dashes, such as `replica-labels: prometheus_replica`.
 options: {}
-# Further variables, as in the description of a container.
+# Additional environment variables, as in a container spec.
 env: []
 envFrom: []
 
-# As in the description of a pod. The mounts are those of the node's container; one at /tmp replaces the chart's.
+# As in a pod spec. The mounts apply to the node's container, and a mount at /tmp replaces the chart's.
 extraVolumes: []
 extraVolumeMounts: []
 extraContainers: []
@@ -71,21 +71,22 @@ imagePullSecrets: []
 priorityClassName: ''
 podAnnotations: {}
 podLabels: {}
-# Of the StatefulSets.
+# Annotations of the StatefulSets.
 annotations: {}
 
 nodeSelector: {}
 tolerations: []
 # With zones, the chart adds the zone to it.
 affinity: {}
-# One constraint or a list. Missing fields are those of the default: this release's pods, over machines, by maxSkew 1, if possible.
+# One constraint or a list. Omitted fields keep the default, which spreads this release's pods over machines with maxSkew 1 if possible.
 topologySpreadConstraints:
 
-# These add to the chart's fields or replace them, and null removes one. By default, pods meet the level `restricted` as user 1000.
+# These add to the chart's fields or replace them, and null removes one. By default, pods run as user 1000 and meet the
+# `restricted` Pod Security Standard.
 podSecurityContext: {}
-# Of the node's container.
+# The same for the node's container.
 securityContext: {}
-# Such as `timeoutSeconds: 20`. There is a startupProbe only if it has a field.
+# Overrides for the probes, such as `timeoutSeconds: 20`. A startupProbe is added only if you set one of its fields.
 readinessProbe: {}
 livenessProbe: {}
 startupProbe: {}
@@ -93,12 +94,12 @@ startupProbe: {}
 global:
   compatibility:
     openshift:
-      # Whether the cluster chooses user and groups: force, disabled, or auto if it is OpenShift.
+      # Whether Kubernetes assigns the user and group ids: force, disabled, or auto, which does so only on OpenShift.
       adaptSecurityContext: auto
 
 serviceAccount:
   create: false
-  # Empty: the name of the release's objects with create, and otherwise the default account of the namespace.
+  # If this is empty, a created account is named after the release. Without create, pods use the namespace's default account.
   name: ''
   annotations: {}
   # Pods get no token unless this is true, or they discover targets or Alertmanagers.
@@ -108,23 +109,23 @@ serviceAccount:
 service: {}
 
 ingress:
-  # Empty: no Ingress.
+  # An Ingress is created only if this is set.
   host: ''
   className: ''
   annotations: {}
   tlsSecret: ''
-  # Whether the proxy asks for a log-in. If not, the nodes must.
+  # Whether the proxy authenticates users. If not, the nodes must.
   hasLogIn: false
-  # Whether the proxy keeps each browser at one pod, or only programs use it. If not, a log-in needs security.gossipKeyFile.
+  # Whether the proxy has sticky sessions, or only programs use it. If not, browser logins need security.gossipKeyFile.
   isSticky: false
 
-# For the Prometheus operator.
+# A ServiceMonitor with which the Prometheus Operator scrapes the nodes.
 serviceMonitor:
   enabled: false
   labels: {}
   # Further fields of the endpoint, such as basicAuth and tlsConfig.
   endpoint: {}
-# The alerts, for the Prometheus operator.
+# Timbala's own alerts, as a PrometheusRule for the Prometheus Operator.
 prometheusRule:
   enabled: false
   labels: {}

@@ -136,7 +136,7 @@ test('senders stop waiting for a receiver that has died', async () => {
   assert.equal(waits(), true);
   const receiver = stage.node(replaced);
   const { underWay } = await stage.finish(receiver.assessment(receiver.status()));
-  assert.match(underWay[0] ?? '', /^n\d gets its copies of older samples: 0 of 1 windows, 0 %$/);
+  assert.match(underWay[0] ?? '', /^n\d is receiving its copies of older samples: 0 of 1 windows, 0 %$/);
   stage.cluster.crash(replaced);
   await stage.pass(4 * secondMs);
   assert.equal(waits(), false);

@@ -26,7 +26,7 @@ export const absentRoutes: readonly AbsentRoute[] = [
   {
     // The interface then polls the list.
     path: '/api/v1/notifications/live',
-    text: 'Tells that there is no stream of notifications',
+    text: 'Reports that there is no notification stream',
     handler: () => ({ status: 204, headers: {} }),
     answerType: '',
   },

@@ -83,7 +83,7 @@ export function backfillHandler(
     const endMs = Math.min(wantedEndMs, nowMs());
     const [rule, position] = [parameters.get('rule'), parameters.integer('position', 0, 'position must be a number')];
     if (rule === '' || Number.isNaN(startMs + endMs))
-      throw new ApiError('bad_data', 'the parameters rule, start and end are needed');
+      throw new ApiError('bad_data', 'the parameters rule, start and end are required');
     const mode = modes.find((each) => each === (parameters.get('mode') || 'fill'));
     if (!mode) throw new ApiError('bad_data', `mode must be one of ${modes.join(', ')}`);
     const part = await backfill({ mode, tenant: request.tenant ?? defaultTenant, rule, position, startMs, endMs });

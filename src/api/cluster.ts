@@ -35,7 +35,7 @@ export function recommissionHandler(control: ClusterControl): HttpHandler {
 export function removeHandler(control: ClusterControl): HttpHandler {
   return async (request) => {
     const node = (await readChangeParameters(request, { once: ['node'] })).get('node');
-    if (node === '') throw new ApiError('bad_data', 'the parameter node is missing: the name of the node to give up');
+    if (node === '') throw new ApiError('bad_data', 'the parameter node is missing: the name of the node to remove');
     await control.remove(node);
     return { status: 204, headers: {} };
   };

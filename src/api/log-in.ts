@@ -73,8 +73,8 @@ ${message && `<p role="alert">${message}</p>`}
 
 const wrongText = 'The name or the password is wrong.';
 const unsharedText =
-  'Your log-in is valid only at the node that took it, and until that node restarts. Behind a load balancer, ' +
-  'all nodes need the same <code>--gossip-key-file</code>. Until they have it, open the address of one node.';
+  'Your login is valid only on the node where you logged in, and only until that node restarts. Behind a load balancer, all ' +
+  'nodes need the same <code>--gossip-key-file</code>. Until they have it, open the address of one node.';
 
 /**
  * Where to go after the log-in. The result is always below the folder of this page, whatever the parameter contains.

@@ -72,10 +72,10 @@ export interface QueryActivity {
 export function endQueryHandler(activity: QueryActivity): HttpHandler {
   return async (request) => {
     const id = (await readChangeParameters(request, { once: ['id'] })).get('id');
-    if (id === '') throw new ApiError('bad_data', `the parameter id is missing: that of a query in ${activePath}`);
+    if (id === '') throw new ApiError('bad_data', `the parameter id is missing; take it from ${activePath}`);
     if (!activity.end(id, summarizeSender(request), overseenBy(request))) {
-      const what = `QUERY_UNKNOWN: this node answers no query with the id ${JSON.stringify(id.slice(0, 100))}`;
-      throw new ApiError('not_found', `${what}; it may have ended by itself, and ${activePath} lists those that run`);
+      const what = `QUERY_UNKNOWN: this node is not running a query with the id ${JSON.stringify(id.slice(0, 100))}`;
+      throw new ApiError('not_found', `${what}; it may have finished already. ${activePath} lists the running queries`);
     }
     return { status: 204, headers: {} };
   };

@@ -49,7 +49,7 @@ export async function readRemoteReadTexts(request: HttpRequest): Promise<string[
   const { answerType } = decoded;
   if (!answerType) {
     const message =
-      'REMOTE_READ_TYPE: the client accepts neither SAMPLES nor STREAMED_XOR_CHUNKS, and there is no other answer';
+      'REMOTE_READ_TYPE: the client accepts neither SAMPLES nor STREAMED_XOR_CHUNKS, which are the only response types';
     throw new ApiError('bad_data', message);
   }
   const parameters = new URLSearchParams({

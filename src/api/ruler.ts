@@ -80,7 +80,7 @@ export function rulerHandlers(
     },
     async set(request) {
       const text = await readChange(request);
-      if (text.trim() === '') throw notUnderstood('the body is empty; expected a group of rules in YAML');
+      if (text.trim() === '') throw notUnderstood('the body is empty; expected a rule group in YAML');
       // Without the name of a group, the text gives it.
       await control.change({ documents: [{ name: nameOf(request), text }] });
       return accepted;

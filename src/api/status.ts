@@ -121,7 +121,7 @@ export function configHandler(flags: Readonly<Record<string, string>>, settings:
 }
 
 const metadataIncomplete =
-  'METADATA_LIMIT: metrics may be missing, because only the types and helps that were sent last are kept (65,536, in 32 MiB)';
+  'METADATA_LIMIT: metrics may be missing, because only the most recently sent metadata is kept (65,536 entries, in 32 MiB)';
 
 /** `read` returns the metadata of one metric, or of all. */
 export function metadataHandler(

@@ -42,6 +42,6 @@ async function chosenOf(objects: ObjectStore, history: History, name: string | u
   if (list) return list;
   const what = name === undefined ? 'no complete backup' : `no finished backup ${name}`;
   const remedy =
-    lists.length + unreadable.length === 0 ? 'Check the address' : '`timbala backup list` shows what there is';
+    lists.length + unreadable.length === 0 ? 'Check the address' : '`timbala backup list` shows the available backups';
   throw new TimbalaError('BACKUP_NOT_FOUND', `${objects.place} has ${what}. ${remedy}`);
 }

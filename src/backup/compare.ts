@@ -112,7 +112,7 @@ export class Comparison {
   #copy(end: SpanOrigin, day: PieceWindow): Promise<CopiedSpan> {
     return withSpan(end, day, ({ pieces, warnings }) => {
       if (warnings.length === 0) return CopiedSpan.of(pieces, day, this.#scratch);
-      const what = `${end.place} may have more samples in ${spanName(day)} than it can give: ${warnings.join('; ')}`;
+      const what = `${end.place} may have samples in ${spanName(day)} that it can't read now: ${warnings.join('; ')}`;
       throw new TimbalaError(
         'COMPARE_INCOMPLETE',
         `${what}. Bring back the nodes that are down; restore or give up what timbala lost list shows`,

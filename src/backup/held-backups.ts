@@ -102,7 +102,7 @@ const releaseKey = (name: string): string => `${releasedPrefix}${name}`;
 export async function releaseBackup(objects: ObjectStore, name: string): Promise<void> {
   const held = await readHeld(objects, await readHistory(objects));
   if (!held.some((each) => each.name === name)) {
-    const remedy = '`timbala backup list` shows which are';
+    const remedy = '`timbala backup list` shows the held backups';
     throw new TimbalaError('BACKUP_NOT_FOUND', `${objects.place} has no backup ${name} that is held. ${remedy}`);
   }
   await objects.put(releaseKey(name), new Uint8Array());
@@ -113,7 +113,7 @@ export function heldProblem({ name, days }: HeldBackup, place: string): { what: 
   return {
     what: `Samples of ${lost} have vanished without a delete. Backup ${name} has them, and is not pruned.`,
     remedy:
-      `Get them back by \`timbala restore --from=${place} --backup=${name}\`, ` +
-      `or give them up by \`timbala backup release --from=${place} --backup=${name}\`.`,
+      `Restore them with \`timbala restore --from=${place} --backup=${name}\`, or accept the loss ` +
+      `with \`timbala backup release --from=${place} --backup=${name}\`.`,
   };
 }

@@ -44,7 +44,7 @@ export function undecided(deletes: readonly RememberedDelete[], originPlace: str
     'RESTORE_DELETES',
     `${originPlace} may still have samples that were deleted:\n` +
       deletes.map((each) => `  ${deleteText(each)}\n`).join('') +
-      'Say --deleted=skip to leave them out, or --deleted=restore to bring them back. A restored value replaces a smaller one that was ' +
+      'Add --deleted=skip to leave them out, or --deleted=restore to bring them back. A restored value replaces a smaller one that was ' +
       'written as its correction. A selector, --start and --end limit what is brought back',
   );
 }

@@ -66,8 +66,9 @@ export class Ownership {
     if (this.#runsCountIn(history, former?.id) > ((former ?? recalled).runsCount ?? Infinity)) {
       throw new TimbalaError(
         'BACKUP_OTHER_OWNER',
-        `${objects.place} has a backup that another copy of this node has made: the disk was cloned, or set back. Give a clone its ` +
-          `own backup location. If this node replaces the other copy, restore the newest backup first, and then run ${takeOver}`,
+        `${objects.place} has a backup that another copy of this node has made, so the disk was cloned ` +
+          'or rolled back. Give a clone its own backup location. If this node replaces the other copy, ' +
+          `restore the newest backup first, and then run ${takeOver}`,
       );
     }
     if (!recalled.places.includes(await this.#hash())) {
@@ -77,7 +78,7 @@ export class Ownership {
       throw new TimbalaError(
         'BACKUP_PLACE_LOST',
         `${objects.place} has lost the earlier backups of this cluster, so nothing was written. Check that its file system is ` +
-          `mounted, or that it is the right bucket. If the backups are gone for good, run ${takeOver}`,
+          `mounted, or that it is the right bucket. If the backups are permanently lost, run ${takeOver}`,
       );
     }
     return { owner, recalled };
@@ -91,8 +92,8 @@ export class Ownership {
         ? `this node's data directory is a copy or has moved, and ${place} has the backups of the original`
         : `${place}/${key} says that these are the backups of the node or cluster ${JSON.stringify(id)}, and this is ${this.#id}`;
     const remedy =
-      `If this one has grown out of the other or replaces it, restore what it lacks, and then run ${takeOver}. ` +
-      'If it should be a member of the other, restart it with --peers. Otherwise choose another backup location';
+      `If this one replaces the other, restore any missing samples, and then run ${takeOver}. If it should be a ` +
+      'member of the other, restart it with --peers. Otherwise choose another backup location';
     return new TimbalaError('BACKUP_OTHER_OWNER', `${what}. ${remedy}`);
   }
 

@@ -134,7 +134,9 @@ class BackupRun {
     const held = isWhole ? await this.#held(bases) : [];
     if (this.#carried.length > 0) {
       const what = `${origin.place} can't read all samples of ${daysText(this.#carried)}`;
-      this.#warnings.add(`${what}. What the backup before has of them is carried over, without what has come since`);
+      this.#warnings.add(
+        `${what}. These days are carried over from the previous backup, so samples written to them since then may be missing`,
+      );
     }
     const spans = this.#list(isWhole ? 'complete' : 'partial', this.#spans);
     const list = { ...spans, metadata, ...documents, ...(held.length > 0 && { held }) };
@@ -289,7 +291,8 @@ class BackupRun {
 
   #admit(span: PieceWindow, warnings: readonly string[]): void {
     if (warnings.length > 0 && !this.#options.isPartial) {
-      const remedy = 'Bring the nodes or the bucket back and run it again, or save what there is with --partial';
+      const remedy =
+        'Bring the nodes or the bucket back and run it again, or add --partial to back up the available samples';
       throw new TimbalaError(
         'BACKUP_INCOMPLETE',
         `samples of ${spanName(span)} may be missing: ${warnings.join('; ')}. ${remedy}`,

@@ -324,7 +324,7 @@ export class RunningStore implements Destination {
 
   #away(code: ErrorCode, members: readonly string[]): TimbalaError {
     const remedy =
-      'Every member stores its own copy, so start it, or remove it by `timbala cluster remove`. Then run this again';
+      'Every member stores its own copy, so start it, or remove it with `timbala cluster remove`. Then run this again';
     return new TimbalaError(code, `${this.place} can't reach ${members.join(' and ')}. ${remedy}`);
   }
 

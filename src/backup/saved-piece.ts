@@ -44,7 +44,7 @@ export function objectsOf({ path, sizeBytes, indexBytes }: SavedPiece): Map<stri
 }
 
 export function damagedObject(objects: ObjectStore, key: string, what: string): TimbalaError {
-  const remedy = 'Use another backup. To mend the next one, remove this object: the next run then saves its day again';
+  const remedy = 'Use another backup, and remove this object so that the next backup saves its day again';
   return new TimbalaError('BACKUP_DAMAGED', `${objects.place}/${key} ${what}. ${remedy}`);
 }
 

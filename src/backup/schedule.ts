@@ -222,13 +222,14 @@ export class BackupSchedule {
 
   #problems(): ScheduleStatus['problems'] {
     const warnings = (this.#history && newestComplete(this.#history)?.warnings) ?? [];
-    const mend = 'Remove the cause, or restore these days from this backup. The next run then saves them again.';
+    const mend = 'Fix the cause, or restore these days from this backup. The next run then saves them again.';
     const allow =
-      'Allow the keys to remove objects. If the bucket has a lock, make timbala.backup.keep.all at least as long.';
+      'Allow the credentials to delete objects. If the bucket has an object lock, set ' +
+      'timbala.backup.keep.all to at least the lock period.';
     return [
       ...this.#held.map((held) => heldProblem(held, this.#objects?.place ?? '')),
       ...warnings.map((warning) => ({ what: `The last backup has a warning: ${warning}.`, remedy: mend })),
-      ...(this.#denial === undefined ? [] : [{ what: `Old backups stay: ${this.#denial}.`, remedy: allow }]),
+      ...(this.#denial === undefined ? [] : [{ what: `Old backups can't be pruned: ${this.#denial}.`, remedy: allow }]),
     ];
   }
 

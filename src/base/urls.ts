@@ -9,7 +9,7 @@ export function withoutPassword(url: string): string {
 }
 
 export const proxyUrlForm =
-  'of the form http://HOST:PORT, or https://, with NAME:PASSWORD@ before the host for a log-in. ' +
+  'of the form http://HOST:PORT, or https://, with NAME:PASSWORD@ before the host for authentication. ' +
   'In a password, write /, ? and # as %2F, %3F and %23. SOCKS is not supported';
 
 /** Without a scheme it has `http`. Undefined if the text is not of `proxyUrlForm`. */

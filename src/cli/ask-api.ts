@@ -22,6 +22,8 @@ export async function askApi<Data>(
   if (status === 204) return undefined as Data;
   if (status === 200 && text.startsWith('{"status":"success"')) return (JSON.parse(text) as { data: Data }).data;
   const failure =
-    status === 404 ? tooOld : answerFailure(node, status, status === 200 ? 'is not the answer of a node' : text, role);
+    status === 404
+      ? tooOld
+      : answerFailure(node, status, status === 200 ? 'is not a response from a Timbala node' : text, role);
   throw codedErrorIn(status, text) ?? notReached(node, failure);
 }

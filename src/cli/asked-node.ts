@@ -87,15 +87,15 @@ export interface RequestFailure {
 }
 
 const clientCertificateRemedy =
-  `the node seems to demand a certificate of the client. Set ${tlsVariables.cert_file} and ${tlsVariables.key_file} ` +
-  'to the files of one that its client_ca_file and client_allowed_sans accept';
+  `the node seems to require a client certificate. Set ${tlsVariables.cert_file} and ${tlsVariables.key_file} ` +
+  'to a certificate and key that its client_ca_file and client_allowed_sans accept';
 
 const tlsRemedies: readonly (readonly [code: RegExp, remedy: string])[] = [
   [
     /SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)|CERT_UNTRUSTED/,
-    `TLS: the certificate of the node is not trusted. Set NODE_EXTRA_CA_CERTS or ${tlsVariables.ca_file} to the file of its authority`,
+    `TLS: the node's certificate is not trusted. Set NODE_EXTRA_CA_CERTS or ${tlsVariables.ca_file} to its CA certificate file`,
   ],
-  [/ALTNAME_INVALID/, 'TLS: use a name of the node that its certificate has, or add this name to the certificate'],
+  [/ALTNAME_INVALID/, "TLS: use a host name that is in the node's certificate, or add this name to the certificate"],
   [/CERT_HAS_EXPIRED|CERT_NOT_YET_VALID/, 'TLS: renew the certificate of the node, or correct the clock here'],
   [
     /WRONG_VERSION_NUMBER|wrong version number|packet length too long/i,
@@ -140,7 +140,7 @@ export function failureText(node: AskedNode, { reason, remedy }: RequestFailure)
     if (node.url.startsWith('https:')) return `${reason}; ${clientCertificateRemedy}`;
     return `${reason}; if the node has TLS, use ${node.url.replace('http:', 'https:')}`;
   }
-  return `${reason}; name a running node by --http-addr`;
+  return `${reason}; set --http-addr to the address of a running node`;
 }
 
 /** The page of another server may have any length. */

@@ -87,7 +87,7 @@ const named: OptionTable = { backup: ['NAME', 'a name from timbala backup list; 
 const deleted: OptionTable = {
   deleted: ['skip|restore', 'whether to bring back samples that were deleted on purpose; needed only if there are any'],
 };
-const tenant: OptionTable = { tenant: ['NAME', 'only what belongs to this tenant; by default all tenants'] };
+const tenant: OptionTable = { tenant: ['NAME', 'only the data of this tenant; by default all tenants'] };
 const documents: OptionTable = {
   document: [
     'NAME',
@@ -95,12 +95,12 @@ const documents: OptionTable = {
       '      May be repeated; rules/ stands for all rules',
   ],
   print: ['', 'with --document: only prints the text'],
-  yes: ['', 'with --document=limits: confirms new or shorter entries of retention; otherwise the command asks'],
+  yes: ['', 'with --document=limits: confirms new or shorter retention entries without asking'],
 };
 const ends =
   'A and B are each HOST:PORT or the URL of a running node, which stands for its cluster, or a backup location: s3://BUCKET/PREFIX\n' +
   'or a directory, with #NAME for an older backup. env:VARIABLE keeps a URL with a password off the command line.\n' +
-  'If a node demands a certificate, end its URL with ?cert_file=FILE&key_file=FILE.';
+  'If a node requires a client certificate, end its URL with ?cert_file=FILE&key_file=FILE.';
 
 const syntaxes: Readonly<Record<string, Syntax>> = {
   backup: {
@@ -113,11 +113,11 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
       'http-addr': httpAddressOption,
       partial: [
         '',
-        'if too many nodes are down or data is damaged, saves the rest; without this option, that is an error',
+        'if too many nodes are down or data is damaged, saves the rest; without this flag, that is an error',
       ],
       'take-over': [
         '',
-        'uses the backup location even if it belongs to another cluster or a clone, has lost its backups, or lacks parent folders',
+        'uses the backup location even if it belongs to another cluster or a clone, has lost its backups, or lacks parent directories',
       ],
     },
     parse: (options) => ({
@@ -136,7 +136,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
   },
   'backup verify': {
     usage: 'timbala backup verify --from=URL [--backup=NAME] [--read]',
-    about: 'Checks that every object of a backup is there, with its size. It needs no node.',
+    about: 'Checks that every object of a backup exists and has the right size. This does not need a running node.',
     options: {
       ...from,
       ...named,
@@ -147,13 +147,14 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
   'backup prune': {
     usage: 'timbala backup prune --from=URL [--keep-all=TIME] [--keep-daily=TIME] [--keep-monthly=TIME] [--dry-run]',
     about:
-      'Removes old backups, and the objects that no backup needs. Times count back from the newest complete backup, which stays.',
+      'Removes old backups, and the objects that no backup needs. ' +
+      'Ages are measured from the newest complete backup, which is always kept.',
     options: {
       ...from,
       'keep-all': ['TIME', 'how long every backup is kept; by default 2d'],
       'keep-daily': ['TIME', 'how long the last backup of each day is kept; by default 30d'],
       'keep-monthly': ['TIME', 'how long the last backup of each month is kept; by default 1y'],
-      'dry-run': ['', 'only says what would be removed'],
+      'dry-run': ['', 'only shows what would be removed'],
     },
     parse: (options) => ({
       action: 'prune',
@@ -167,7 +168,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
     about:
       'A backup is held, and never pruned, if it has samples that the cluster has lost. This ends the hold.\n' +
       'It removes nothing; later prunes treat the backup like any other.',
-    options: { ...from, backup: ['NAME', 'one that timbala backup list shows as held'] },
+    options: { ...from, backup: ['NAME', 'a backup that timbala backup list shows as held'] },
     parse: (options) => {
       const { place, name } = backupOf(options);
       if (name === undefined) throw options.refuse('--backup is missing');
@@ -177,8 +178,8 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
   restore: {
     usage: 'timbala restore --from=URL [--backup=NAME] [SELECTOR]… [--start=TIME] [--end=TIME] [--http-addr=HOST:PORT]',
     about:
-      'Adds the samples of a backup to the cluster of a running node, which may have any size. Selectors such as up{job="a"} choose\n' +
-      'series. The newest day comes first. After an interruption, run it again: it continues.',
+      'Restores the samples of a backup into a running node or a cluster of any size, newest day first.\n' +
+      'To restore only some series, add selectors such as up{job="a"}. If the command is interrupted, run it again to continue.',
     options: { ...from, ...named, ...times, ...deleted, ...tenant, ...documents, 'http-addr': httpAddressOption },
     parse: (options) =>
       documentsOf(options) ?? {
@@ -208,7 +209,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
       ends,
     options: {
       ...times,
-      series: ['', 'names all series that differ; by default only some of the newest day that differs'],
+      series: ['', 'lists all series that differ; by default only examples from the newest day that differs'],
     },
     parse: (options, environment) => {
       if (options.words.length > 2) throw options.refuse(`${options.words.length} arguments are too many`);
@@ -241,7 +242,7 @@ export function parseBackupCommand(argv: readonly string[], environment: Environ
   const options = new CommandOptions(argv.slice(wordsCount), table, usage, environment);
   if (options.isHelpWanted)
     return { kind: 'help', text: commandHelp(usage, `${about}\nSee docs/operating/backups.md.`, table) };
-  if (name.startsWith('backup') && options.words.length > 0) throw options.refuse('it takes only options');
+  if (name.startsWith('backup') && options.words.length > 0) throw options.refuse('it takes only flags');
   return { kind: 'backups', ...parse(options, environment) };
 }
 
@@ -283,7 +284,7 @@ function documentsOf(options: CommandOptions): DocumentsAction | undefined {
   }
   if (options.words.length > 0 || ['start', 'end', 'deleted', 'tenant'].some((name) => options.has(name)))
     throw options.refuse(
-      '--document brings no samples, so it takes no selector, --start, --end, --deleted or --tenant',
+      '--document restores no samples, so it takes no selector, --start, --end, --deleted or --tenant',
     );
   return {
     action: 'documents',

@@ -60,7 +60,7 @@ export async function save(
   print(`This run has written ${sizeText(writtenBytes)} of ${count(daysOf(saved).length, 'day')}.\n`);
   for (const warning of list.warnings) tell(`Samples may be missing: ${warning}.\n`);
   if (fullerName)
-    tell(`${shortenedText(list, fullerName)} If that is a mistake, correct it, and make another backup.\n`);
+    tell(`${shortenedText(list, fullerName)} If that is not intended, correct it, and make another backup.\n`);
   tellHeld(list.held, objects.place, ports);
 }
 
@@ -101,7 +101,7 @@ export async function verify({ place, name, readsAll }: Action<'verify'>, ports:
     readsAll ? await ports.openScratch() : undefined,
     (state) => progress.show({ ...state, what: state.span }),
   ).finally(() => progress.end());
-  if (faults.length > 0) throw failed(faults, `backup ${chosen.name} is not whole`);
+  if (faults.length > 0) throw failed(faults, `backup ${chosen.name} is damaged or incomplete`);
   const checked = readsAll
     ? `${count(samplesCount, 'sample')} in ${sizeText(bytesOf(chosen))} were read, and are those that were saved`
     : `all objects are there (${sizeText(bytesOf(chosen))}). --read also checks their contents`;
@@ -131,7 +131,7 @@ export async function prune({ place, keep, isTrial }: Action<'prune'>, ports: Ba
 
 export async function release({ place, name }: Action<'release'>, { openObjects, print }: BackupPorts): Promise<void> {
   await releaseBackup(await openObjects(place, 'read'), name);
-  print(`Backup ${name} is no longer held. A prune removes it when its time is over.\n`);
+  print(`Backup ${name} is no longer held. It will be pruned like any other backup.\n`);
 }
 
 function tellHeld(held: BackupList['held'], place: string, { tell }: BackupPorts): void {

@@ -10,10 +10,10 @@ export interface BucketCommand {
 }
 
 export const parseBucketCommand = parserOf<BucketCommand>({
-  usage: 'timbala bucket list|remove ID [options]',
+  usage: 'timbala bucket list|remove ID [flags]',
   about:
     'Each data directory keeps its old samples in the bucket under its own id. list shows the ids. remove deletes the objects of\n' +
-    'a lost data directory, except those that others need. The node at --http-addr does the work, with its own keys.',
+    'a lost data directory, except those that other nodes need. The node at --http-addr does the work, with its own credentials.',
   options: { yes: ['', 'removes without asking'], 'http-addr': httpAddressOption },
   hasHelpWord: true,
   parse(given) {

@@ -12,5 +12,5 @@ export async function changeDocuments(
   const lines = Object.entries(result).flatMap(([verb, names]) =>
     names.map((name) => `${wish.isTrial ? 'would be ' : ''}${verb}  ${name}\n`),
   );
-  print(lines.join('') || 'Nothing was changed: the cluster has this already.\n');
+  print(lines.join('') || 'Nothing was changed: the cluster already has these settings.\n');
 }

@@ -47,11 +47,11 @@ const actionHelps = {
     options: { wait: ['TIME', 'waits up to this long until it is safe, such as 10m'] },
   },
   decommission: {
-    summary: 'moves the data of a node to the others; then it leaves',
+    summary: "moves a node's data to the other nodes, and takes it out of the cluster",
     about:
-      'Lets the node at --http-addr move its data to the others, and leave the cluster. Wait until timbala cluster status\n' +
-      'shows it as left, and then stop it.',
-    options: { force: ['', 'goes on even if fewer than three nodes would remain'] },
+      'Moves the data of the node at --http-addr to the other nodes, and takes it out of the cluster. Wait until\n' +
+      'timbala cluster status shows it as left, and then stop it.',
+    options: { force: ['', 'proceeds even if fewer than three nodes would remain'] },
   },
   recommission: {
     summary: 'cancels a decommission',
@@ -77,16 +77,18 @@ export function clusterHelp(action: ClusterAction | undefined): string {
   const common = { 'http-addr': httpAddressOption };
   if (action) {
     const { words = '', about, options: own } = helpOf(action);
-    return commandHelp(`timbala cluster ${action}${words} [options]`, about, { ...own, ...common });
+    return commandHelp(`timbala cluster ${action}${words} [flags]`, about, { ...own, ...common });
   }
   const rows = clusterActions.map((each) => {
     const { words = '', summary } = helpOf(each);
     return `  ${(each + words).padEnd(14)}${summary}\n`;
   });
   const about =
-    `Shows the cluster of a running node, or changes its members.\n\nActions\n${rows.join('')}\n` +
-    'timbala help cluster ACTION explains an action and its own options.';
-  return commandHelp('timbala cluster ACTION [options]', about, common);
+    'Shows the cluster of a running node, or changes its members.\n\n' +
+    'Actions\n' +
+    `${rows.join('')}\n` +
+    'timbala help cluster ACTION explains an action and its own flags.';
+  return commandHelp('timbala cluster ACTION [flags]', about, common);
 }
 
 const clusterUsage =

@@ -32,12 +32,12 @@ test('the status begins with its verdict, and lists members, work in progress, a
       { ...member, name: 'b', zone: 'z', isAlive: false },
       { ...member, name: 'c', isAlive: undefined },
     ],
-    tolerance: { level: 'none', text: 'No other node may fail: b does not respond.' },
+    tolerance: { level: 'none', text: 'The cluster cannot lose another node: b does not respond.' },
     losses: [{ store: 's9', node: 'b', isRemoved: false, waitsFor: ['b'], isHealed: false }],
     underWay: ['a repair backlog of 7 waits for b, which does not respond'],
   });
   assert.deepEqual(text.split('\n'), [
-    'No other node may fail: b does not respond.',
+    'The cluster cannot lose another node: b does not respond.',
     '',
     'node      a:7946: active',
     'cluster   c1',
@@ -50,7 +50,7 @@ test('the status begins with its verdict, and lists members, work in progress, a
     'c         active  unknown  -     a:7947',
     '',
     '- a repair backlog of 7 waits for b, which does not respond',
-    'Copies of 1 lost data directory are not complete yet: do not lose another one',
+    'The samples of 1 lost data directory are not fully replicated yet, so another failure could lose data',
     '',
   ]);
 });

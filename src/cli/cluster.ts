@@ -27,7 +27,10 @@ export async function runClusterCommand(
   if (action === 'may-stop') return awaitMayStop(node, waitMs, timeoutMs);
   if (action === 'decommission') {
     await ask(node, `admin/cluster/decommission?force=${isForced}`, 'POST', timeoutMs);
-    return `The node at ${node.host} sends its samples to the other nodes. Stop it when its state is "left": timbala cluster status.\n`;
+    return (
+      `The node at ${node.host} is sending its samples to the other nodes. Stop it ` +
+      'when timbala cluster status shows it as "left".\n'
+    );
   }
   if (action === 'recommission') {
     const { state } = await statusOf(node, timeoutMs);
@@ -56,7 +59,7 @@ async function awaitMayStop(node: AskedNode, waitMs: number, timeoutMs: number):
       const reason =
         (page?.tolerance?.level === 'full' ? whyNeededByPeers(page) : undefined) ??
         page?.tolerance?.text ??
-        `The page Cluster says why. So does this command with a log-in: ${logInOf(node)}`;
+        `The Cluster page shows the reason. To see it here, authenticate with ${logInOf(node)}`;
       throw new TimbalaError('CLUSTER_NEEDS_NODE', `do not stop the node at ${node.host} now. ${reason}`);
     }
     await sleep(mayStopPauseMs);
@@ -107,7 +110,7 @@ async function ask(node: AskedNode, path: string, method: string, timeoutMs: num
   const failure = answerFailure(node, status, body, method === 'GET' ? 'read' : 'admin');
   if (status === 401 || failure.reason.startsWith('403 ROLE_MISSING'))
     throw new TimbalaError('CLUSTER_REFUSED', `${node.url}: ${failureText(node, failure)}`);
-  throw new TimbalaError('CLUSTER_REFUSED', jsonErrorIn(body) ?? `${node.url}/api/v1/${path} answered ${status}`);
+  throw new TimbalaError('CLUSTER_REFUSED', jsonErrorIn(body) ?? `${node.url}/api/v1/${path} responded with ${status}`);
 }
 
 async function request(node: AskedNode, path: string, method: string, patienceMs: number) {
@@ -123,10 +126,7 @@ function pageOf(answer: string, httpAddress: string): ClusterStatusPage {
   } catch {
     // The page of another server.
   }
-  throw new TimbalaError(
-    'CLUSTER_REFUSED',
-    `the server at ${httpAddress} is not a Timbala node; name a node by --http-addr`,
-  );
+  throw new TimbalaError('CLUSTER_REFUSED', `the server at ${httpAddress} is not a Timbala node; check --http-addr`);
 }
 
 /** Exported for tests. */
@@ -141,7 +141,7 @@ export function statusText(page: ClusterStatusPage): string {
   if (clusterId !== undefined) lines.push(`cluster   ${clusterId}`);
   if (retentionMs !== undefined) {
     lines.push(
-      `retention ${retentionMs === 0 ? 'for ever' : retentionText(retentionMs)}, unless "keep" in the limits is shorter`,
+      `retention ${retentionMs === 0 ? 'unlimited' : retentionText(retentionMs)}, unless "keep" in the limits is shorter`,
     );
   }
   if (marks)
@@ -151,10 +151,14 @@ export function statusText(page: ClusterStatusPage): string {
   if (page.members.length > 0) lines.push('', ...memberRows(page));
   const advice = adviceFor(page);
   const unhealed = page.losses.filter(({ isHealed }) => !isHealed).length;
-  lines.push('', ...(page.underWay.length > 0 ? page.underWay.map((line) => `- ${line}`) : ['nothing is under way']));
+  lines.push(
+    '',
+    ...(page.underWay.length > 0 ? page.underWay.map((line) => `- ${line}`) : ['No operations are in progress.']),
+  );
   if (unhealed > 0)
     lines.push(
-      `Copies of ${unhealed} lost data ${unhealed === 1 ? 'directory' : 'directories'} are not complete yet: do not lose another one`,
+      `The samples of ${unhealed} lost data ${unhealed === 1 ? 'directory' : 'directories'} ` +
+        'are not fully replicated yet, so another failure could lose data',
     );
   if (advice) lines.push(advice);
   return `${lines.join('\n')}\n`;

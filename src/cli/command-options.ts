@@ -21,8 +21,8 @@ export const tlsVariables = {
 
 export const httpAddressOption: OptionTable[string] = [
   'HOST:PORT',
-  `the running node, by default localhost:9080. With a log-in, set ${httpAddressVariable}=https://NAME:PASSWORD@HOST:PORT instead.\n` +
-    `      If it demands a certificate, set ${tlsVariables.cert_file} and ${tlsVariables.key_file}`,
+  `the running node, by default localhost:9080. To authenticate, set ${httpAddressVariable}=https://NAME:PASSWORD@HOST:PORT instead.\n` +
+    `      If it requires a client certificate, set ${tlsVariables.cert_file} and ${tlsVariables.key_file}`,
 ];
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -115,7 +115,7 @@ export function commandHelp(usage: string, about: string, table: OptionTable): s
   const rows = Object.entries(table).map(
     ([name, [placeholder, help]]) => `  --${name}${placeholder && `=${placeholder}`}\n      ${help}\n`,
   );
-  return `Usage: ${usage}\n\n${about}\n\nOptions\n${rows.join('')}`;
+  return `Usage: ${usage}\n\n${about}\n\nFlags\n${rows.join('')}`;
 }
 
 export interface CommandSyntax<Command> {

@@ -36,7 +36,7 @@ export async function compare(command: CompareAction, ports: BackupPorts): Promi
       await printSeries(comparison, day, command.namesAll ? Infinity : seriesShownUsual, print);
   }
   const remedy =
-    '--series with --start and --end names all series of a day, and `timbala sync` sends what one side lacks';
+    'To list all differing series of a day, add --series, --start and --end. To copy missing samples, run `timbala sync`';
   throw new TimbalaError('SAMPLES_DIFFER', `A and B differ in ${count(days.length, 'day')}. ${remedy}`);
 }
 

@@ -62,7 +62,7 @@ export async function confirmRetention(
   if (hides.length === 0) return;
   for (const entry of hides) print(await describe(node, entry));
   print(
-    'Hidden samples come back if you remove or lengthen their entry within a day. After that they are removed for ever.\n',
+    'Hidden samples come back if you remove or lengthen their entry within a day. After that they are deleted permanently.\n',
   );
   if (!isConfirmed) await demandYes(ports, 'apply this retention', 'nothing was changed');
 }

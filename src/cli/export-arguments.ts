@@ -31,7 +31,7 @@ export const parseExportCommand = parserOf<ExportCommand>({
     'Exports samples of a running node or its cluster: those that match a selector such as up{job="a"}, or all without one.\n' +
     'timbala import reads them back. See docs/operating/exporting.md.',
   options: {
-    format: [formatNames.join('|'), 'by default, the ending of the file name decides'],
+    format: [formatNames.join('|'), 'by default, the format that matches the file extension'],
     output: [
       'PATH',
       'the file to write, compressed if it ends with .gz; by default standard output. For tsdb an empty directory',
@@ -39,7 +39,7 @@ export const parseExportCommand = parserOf<ExportCommand>({
     ...rangeOptions,
     'http-addr': httpAddressOption,
     ...tenantOption,
-    partial: ['', 'if nodes are down or data is damaged, exports the rest; without this option, that is an error'],
+    partial: ['', 'if nodes are down or data is damaged, exports the rest; without this flag, that is an error'],
   },
   parse(options) {
     const [startMs, endMs] = [timeOption(options, 'start'), timeOption(options, 'end')];

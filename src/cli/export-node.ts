@@ -44,7 +44,7 @@ export function exportNodeAt(node: AskedNode, { clock, isPartial, warn }: Export
         if (response.status < 500) throw refused(answerFailure(node, response.status, body, 'read'));
         const reason = errorIn(body);
         const isIncomplete = reason.startsWith('READ_INCOMPLETE');
-        failure = { reason, remedy: isIncomplete ? 'to export the samples that there are, add --partial' : undefined };
+        failure = { reason, remedy: isIncomplete ? 'to export the available samples, add --partial' : undefined };
       } catch (cause) {
         if (cause instanceof TimbalaError) throw cause;
         failure = connectionFailure(cause);

@@ -136,7 +136,7 @@ test('an import warns of what may be wrong, and fails if the node lacks samples 
   const file = commands.path('page.prom');
   writeFileSync(file, 'shown 1');
   const told = await commands.run(node, 'import', file, '--time=2024-01-01');
-  assert.match(told, /^Warning: page\.prom, line 1: the last line has no line end/);
+  assert.match(told, /^Warning: page\.prom, line 1: the last line does not end with a newline/);
   assert.match(told, /shown 1 at 2024-01-01T00:00:00\.000Z\nA smaller value does not replace a stored one/);
 
   writeFileSync(file, `shown 2\nshown 3\nshown 4 ${Date.now() + 3_600_000}\n`);

@@ -42,7 +42,7 @@ export async function runExportCommand(command: ExportCommand, ports: ExportPort
 
 function emptyDirectory({ format, output }: ExportCommand, { openDirectory }: ExportPorts): Disk {
   if (output === undefined)
-    throw new TimbalaError('COMMAND_INVALID', `${format} has several files: name a directory by --output`);
+    throw new TimbalaError('COMMAND_INVALID', `${format} has several files: name a directory with --output`);
   const directory = openDirectory(output);
   if (directory.list('').length === 0) return directory;
   throw new TimbalaError(

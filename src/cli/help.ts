@@ -18,17 +18,17 @@ export function nodeHelp(): string {
     ([group, title]) => `${title}\n${optionRows(group as OptionGroup)}`,
   );
   return [
-    'Usage: timbala [options]\n       timbala COMMAND [arguments]\n',
-    'Without a command, it runs a node, which scrapes or receives Prometheus metrics, stores them, and answers PromQL.\n' +
-      'No option is required.\n',
+    'Usage: timbala [flags]\n       timbala COMMAND [arguments]\n',
+    'Without a command, timbala runs a node, which scrapes or receives Prometheus metrics, stores them, and serves PromQL queries.\n' +
+      "All flags are optional. For the equivalents of Prometheus's flags, see docs/operating/prometheus-flags.md.\n",
     usual,
     'Commands\n' +
       Object.entries(commands)
         .map(([name, { summary }]) => `  ${name.padEnd(9)}${summary}\n`)
         .join('') +
-      '  help     shows this text; timbala help COMMAND shows that of a command\n',
+      '  help     shows this text; timbala help COMMAND explains a command\n',
     ...others,
     'Other\n  --help\n      shows this text\n  --version\n      shows the version\n',
-    'Each option can also be set by an environment variable: --data-directory by TIMBALA_DATA_DIRECTORY.\n',
+    'Each flag can also be set by an environment variable, such as TIMBALA_DATA_DIRECTORY for --data-directory.\n',
   ].join('\n');
 }

@@ -49,13 +49,13 @@ function patternsOf(options: CommandOptions, name: string): readonly string[] {
 
 export const parseImportCommand = parserOf<ImportCommand>({
   usage:
-    'timbala import DIRECTORY|s3://BUCKET/PREFIX|FILE|- [--label=NAME=VALUE]… [--http-addr=HOST:PORT] [--dry-run] [OPTION]…',
+    'timbala import DIRECTORY|s3://BUCKET/PREFIX|FILE|- [--label=NAME=VALUE]… [--http-addr=HOST:PORT] [--dry-run] [flags]',
   about:
     'Sends old samples to a running node: the data directory of a Prometheus, a bucket of Thanos or Mimir,\n' +
     'or a text file (OpenMetrics, JSON, CSV).\n' +
     'See docs/operating/importing.md.',
   options: {
-    label: ['NAME=VALUE', 'adds the label to each series that does not have it; repeat the option for each'],
+    label: ['NAME=VALUE', 'adds the label to each series that does not have it; can be repeated'],
     'http-addr': httpAddressOption,
     ...tenantOption,
     'dry-run': ['', 'reads and checks everything, and sends nothing'],
@@ -65,15 +65,18 @@ export const parseImportCommand = parserOf<ImportCommand>({
     ...objectOptions,
     format: [textFormatNames.join('|'), 'format of a text file, if its name and its first line do not show it'],
     encoding: ['NAME', 'encoding of text that is not UTF-8, such as windows-1252'],
-    time: ['TIME', 'time of samples without one, as on a page of metrics: now, or such as 2024-01-31T13:00:00Z'],
-    'time-unit': [timeUnits.join('|'), 'unit of times since 1970, if they have too few digits to show it'],
+    time: [
+      'TIME',
+      'timestamp for samples that have none, as on a /metrics page: now, or a time such as 2024-01-31T13:00:00Z',
+    ],
+    'time-unit': [timeUnits.join('|'), 'unit of Unix timestamps, if they have too few digits to detect it'],
     'time-zone': ['ZONE', 'time zone of dates without one: UTC, +02:00 or a name such as Europe/Berlin'],
     escapes: [
       escapeStyles.join('|'),
-      'whether \\t and \\x1b in labels are kept, or are characters as promtool writes them',
+      "whether \\t and \\x1b in label values are kept as text, or decoded as promtool's escape sequences",
     ],
     decimal: [decimalSigns.join('|'), 'CSV: the decimal separator'],
-    'letter-case': [letterCases.join('|'), 'CSV: whether names of labels in capitals are kept'],
+    'letter-case': [letterCases.join('|'), 'CSV: whether upper-case label names are kept, or converted to lower case'],
     'time-column': ['NAME', 'CSV: the column of times, if it is not called time'],
     'value-column': ['NAME', 'CSV: the column of values, if it is not called value'],
     'metric-column': ['NAME', 'CSV: the column of metric names, if it is not called metric'],

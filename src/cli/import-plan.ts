@@ -52,7 +52,7 @@ export function assumptionsText({ againstName, byName, mixed }: Assumptions): st
   if (lines.length === 0) return '';
   const advice =
     'To decide otherwise, add --counter=REGEX or --gauge=REGEX. Samples that were sent must be deleted first.';
-  return ['In downsampled blocks, these metrics are taken for', ...lines, advice, ''].join('\n');
+  return ['In downsampled blocks, these metrics are treated as', ...lines, advice, ''].join('\n');
 }
 
 function blocksLine(blocks: readonly PlannedBlock[]): string {
@@ -91,13 +91,13 @@ function* notes({ blocks, heads, replicaLabels }: ImportPlan): Generator<string>
   }
   const all = [...blocks, ...heads];
   if (all.some(({ labels }) => labels.external.some(([name]) => name === mimirTenantLabel))) {
-    yield `The label ${mimirTenantLabel} keeps the folders apart. For other labels, import each folder alone with --label.`;
+    yield `The label ${mimirTenantLabel} keeps the directories apart. For other labels, import each directory alone with --label.`;
   }
   const lacksLabels = heads.length > 0 || blocks.some(({ meta }) => meta.externalLabels === undefined);
   if (lacksLabels && all.every(({ labels }) => labels.added.length === 0)) {
     yield (
-      'No --label is given. If this Prometheus has external labels, add each as --label=NAME=VALUE: it adds them only when it ' +
-      'sends, so the history would become other series.'
+      'No --label is given. If this Prometheus has external labels, add each as --label=NAME=VALUE. They are not in ' +
+      'its data files, so without them the history would not match the series that it sends.'
     );
   }
 }

@@ -55,9 +55,11 @@ export async function runTextImport(command: ImportCommand, ports: TextImportPor
 
 /** What each finding means, and whether samples of the file are missing because of it. */
 const meanings: Readonly<Record<TextFinding, { readonly isLoss?: true; readonly text: (times: number) => string }>> = {
-  'no line end': { text: () => 'the last line has no line end. It was read, but is wrong if the file was cut off' },
-  'no EOF': { text: () => 'no # EOF follows, with which OpenMetrics ends. The file may be cut off' },
-  'partial answer': { text: () => 'the answer of the query has warnings, so it may lack samples' },
+  'no line end': {
+    text: () => 'the last line does not end with a newline. It was read, but may be wrong if the file was cut off',
+  },
+  'no EOF': { text: () => 'the final # EOF line of OpenMetrics is missing. The file may be cut off' },
+  'partial answer': { text: () => 'the query response has warnings, so samples may be missing' },
   'dumped NaN': {
     text: (times) =>
       `the file has ${count(times, 'NaN')}. promtool writes stale markers like this, too; ` +

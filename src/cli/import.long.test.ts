@@ -436,7 +436,7 @@ test('downsampled counters keep their increase over blocks, gauges their range, 
   assert.deepEqual(await source.stored('faults'), []);
   const assumed = /counters, because .*: faults\n  gauges, because .*: sessions_count\nTo decide .*--counter=REGEX/;
   assert.match(await source.import('--dry-run', `--after=${first}`), assumed);
-  assert.doesNotMatch(await source.import('--dry-run', '--gauge=faults|sessions_count'), /taken for/);
+  assert.doesNotMatch(await source.import('--dry-run', '--gauge=faults|sessions_count'), /treated as/);
   assert.match(await source.import(), assumed);
 
   const valueOf = async (query: string, timeMs = originMs + 2 * hourMs): Promise<number> => {

@@ -106,7 +106,10 @@ class SourceImport {
     const { after, path } = command;
     const first = plan.blocks.findIndex(({ meta }) => meta.id === after) + 1;
     if (after !== '' && first === 0) {
-      throw new TimbalaError('IMPORT_NOTHING', `${path} has no block ${after}, which --after names; import it without`);
+      throw new TimbalaError(
+        'IMPORT_NOTHING',
+        `${path} has no block ${after}, which --after names; import it without --after`,
+      );
     }
     for (const block of plan.blocks.slice(0, first)) this.#noteRead(block);
     this.#blocks = plan.blocks.slice(first);
@@ -124,7 +127,7 @@ class SourceImport {
     this.#losses = plan.incomplete.map(
       ({ directory, reason }) =>
         `BLOCK_INCOMPLETE: ${directory || path} was left out: ${reason}. ` +
-        (reason === walInBucket ? 'Copy the folder above it to a disk, and import that' : remedy),
+        (reason === walInBucket ? 'Copy its parent directory to a local disk, and import that' : remedy),
     );
   }
 
@@ -237,7 +240,7 @@ class SourceImport {
     ].filter(Boolean);
     if (lost.length === 0) return;
     const remedy =
-      'All else was imported. If this Prometheus still runs, import a snapshot of it; otherwise another copy';
+      'Everything else was imported. If this Prometheus is still running, import a snapshot of it; otherwise try another copy';
     this.#losses.push(`WAL_CORRUPT: ${wal} ${lost.join('; it ')}. ${remedy}`);
   }
 

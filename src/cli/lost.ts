@@ -29,7 +29,7 @@ export async function runLostCommand(
   // Every moved part is in the list then, and an outage of a minute would cost them all.
   if (parts.some(({ cause }) => cause === 'away')) {
     const what = 'the bucket is unreachable and may still have these data files, so nothing was given up';
-    const remedy = 'Wait until it answers. If it is gone for good, name an empty one in timbala.bucket';
+    const remedy = 'Wait until it responds. If it is permanently lost, configure an empty bucket in timbala.bucket';
     throw new TimbalaError('BUCKET_UNAVAILABLE', `${what}. ${remedy}`);
   }
   if (!isConfirmed) {

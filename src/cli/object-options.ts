@@ -11,11 +11,11 @@ export const objectOptions: OptionTable = {
   's3-region': ['NAME', 'the region; by default AWS_REGION, or us-east-1'],
   's3-credentials-file': [
     'FILE',
-    'a file with the access keys; by default they are AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
+    'a credentials file; by default the credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
   ],
-  's3-credentials': ['aws', 'gets the keys as the tools of AWS do, also from the role of the machine or the pod'],
+  's3-credentials': ['aws', 'uses the AWS credential chain, which includes the IAM role of the machine or the pod'],
   's3-ca-file': ['FILE', 'the CA certificate with which to verify the server; by default AWS_CA_BUNDLE'],
-  's3-cert-file': ['FILE', 'a client certificate, if the server demands one'],
+  's3-cert-file': ['FILE', 'a client certificate, if the server requires one'],
   's3-key-file': ['FILE', 'the private key of that certificate'],
 };
 
@@ -60,7 +60,7 @@ export async function checkObjectOptions(
   const idle = (await Promise.all(places.map((place) => checks.idleSettings(place)))).flatMap((each) => each ?? []);
   const named = idle.find(({ isInUse }) => !isInUse) ?? idle[0];
   if (!named || idle.length < places.length) return;
-  const what = `${named.folder} is a folder on this machine, so the options --s3-… have no effect. ${named.remedy}`;
+  const what = `${named.folder} is a directory on this machine, so the --s3-… flags have no effect. ${named.remedy}`;
   if (!named.isInUse) throw new TimbalaError('COMMAND_INVALID', `${what}. Nothing was done`);
   tell(`${what}.\n`);
 }

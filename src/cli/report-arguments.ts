@@ -16,7 +16,7 @@ export const parseReportCommand = parserOf<ReportCommand>({
   usage: 'timbala report [--output=FILE] [--seconds=NUMBER] [--http-addr=HOST:PORT]',
   about:
     'Saves the status, the metrics and two short profiles of a running node in one archive, for a bug report. It has no samples,\n' +
-    'no texts of queries and no secrets. It has the names and addresses of nodes, tenants with rules, and groups of rules.',
+    'no texts of queries and no secrets. It has the names and addresses of nodes, tenants with rules, and rule groups.',
   options: {
     output: ['FILE', 'the archive, by default timbala-report-TIME.tar.gz'],
     seconds: ['NUMBER', 'how long each profile takes, by default 10. Profiles need the role admin; 0 leaves them out'],

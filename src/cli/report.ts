@@ -45,7 +45,7 @@ interface Item {
 }
 
 function demand(isOfNode: boolean): void {
-  if (!isOfNode) throw new Error('200 is not the answer of a node');
+  if (!isOfNode) throw new Error('200 is not a response from a Timbala node');
 }
 
 const page = (name: string, clean: (data: object) => unknown): Item => ({
@@ -87,7 +87,7 @@ const profile = (file: string, name: string, seconds: number): Item => ({
 async function fetchItem(node: AskedNode, { path, contentOf, seconds }: Item): Promise<Uint8Array> {
   const signal = AbortSignal.timeout(patienceMs + (seconds ?? 0) * secondMs);
   const answer = await tryNode(node, path, { signal });
-  if ('reason' in answer) throw new Error(signal.aborted ? 'no answer in time' : failureText(node, answer));
+  if ('reason' in answer) throw new Error(signal.aborted ? 'no response in time' : failureText(node, answer));
   const { status, body } = answer;
   if (status === 200) return contentOf(body);
   const text = body.toString();

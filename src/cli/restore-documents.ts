@@ -29,7 +29,7 @@ const reasonTexts: Readonly<Record<LeftOutReason, string>> = {
   removed: 'the cluster has removed it',
   other: 'the cluster has another version of it',
   files: 'the cluster takes this setting from its own --config-file',
-  limits: 'a restore brings limits only into an empty node or cluster, whose samples they do not hide',
+  limits: 'limits are restored only into an empty node or cluster, and only if they hide no samples',
 };
 
 async function documentsOf(end: SpanOrigin): Promise<ClusterDocument[]> {
@@ -53,7 +53,7 @@ export async function restoreDocuments(
   if (saved.length === 0) return;
   const plan = planRestore(saved, await documentsOf(destination));
   const unchosen = (name: string): string | undefined => {
-    if (!isWhole) return 'a restore with selectors or times brings only samples';
+    if (!isWhole) return 'a restore with selectors or a time range restores only samples';
     return tenant && tenantOfName(name) === undefined ? 'it applies to all tenants' : undefined;
   };
   const leftOut = new Map(plan.leftOut.map(({ name, reason }) => [name, unchosen(name) ?? reasonTexts[reason]]));

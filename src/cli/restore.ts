@@ -54,14 +54,15 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
   if (unreadable.length > 0) {
     const remedy = 'timbala lost list shows which. Restore them from another backup, or run timbala lost give-up';
     tell(
-      `${destination.place} has further samples that it can't read, so its answers still have warnings. ${remedy}.\n`,
+      `${destination.place} has further samples that it can't read, so its query results still have warnings. ${remedy}.\n`,
     );
   }
   for (const warning of warnings) tell(`Samples may be missing: ${warning}.\n`);
   if (warnings.length > 0) {
     throw new TimbalaError(
       'SYNC_INCOMPLETE',
-      `${origin.place} could not give all samples; run it again when its nodes are back, and timbala lost list shows nothing there`,
+      `${origin.place} could not read all of its samples; run this again when its ` +
+        'nodes are back and timbala lost list shows no files there',
     );
   }
 }
@@ -76,7 +77,7 @@ function matchersOf(text: string): readonly Matcher[] {
     const what = `${text} is not a selector such as up{job="a"} (${errorMessage(error)})`;
     throw new TimbalaError(
       'COMMAND_INVALID',
-      `${what}; put it in single quotes, and choose the time by --start and --end`,
+      `${what}; put it in single quotes, and choose the time with --start and --end`,
     );
   }
 }

@@ -28,7 +28,7 @@ const documentNames =
 const actions = {
   'rules check': {
     words: 'FILE…',
-    summary: 'finds mistakes in rule files and PrometheusRule objects',
+    summary: 'validates rule files and PrometheusRule objects',
     about: 'Needs no node.',
     options: {},
   },
@@ -53,7 +53,7 @@ const actions = {
   'rules backfill': {
     words: 'RULE…',
     summary: 'evaluates recording rules for the past, and stores the results',
-    about: 'A rule that others depend on comes first. It only adds what is missing, and can be repeated.',
+    about: 'Rules are evaluated in dependency order. The command only adds missing samples, so it is safe to repeat.',
     options: {
       start: ['TIME', 'start of the time range, such as 2024-01-31T13:00:00Z or 2024-01-31 (UTC); required'],
       end: ['TIME', 'end of the time range, in the same form; by default five minutes ago'],
@@ -64,7 +64,7 @@ const actions = {
   },
   'config check': {
     words: 'FILE',
-    summary: 'finds mistakes in a file for --config-file, and in its rule files',
+    summary: 'validates a file for --config-file, and its rule files',
     about: 'Needs no node.',
     options: { scrape: ['on|off', 'on: also checks scrape_configs, as a node with --scrape=on does'] },
   },
@@ -80,7 +80,7 @@ const actions = {
     summary: 'adds a stored setting, or replaces all of it',
     about: `${documentNames} FILE may be - for standard input.\nA setting that comes from --config-file can only be changed in that file.`,
     options: {
-      yes: ['', 'confirms new or shorter entries of retention in limits; otherwise the command asks'],
+      yes: ['', 'confirms new or shorter retention entries in limits without asking'],
       ...asking,
     },
   },
@@ -113,7 +113,7 @@ export function parseRuleCommand(
       .map((name) => `  ${`timbala ${name} ${actions[name].words}`.padEnd(32)}${actions[name].summary}\n`)
       .join('');
     const page = `docs/operating/${command === 'rules' ? 'rules' : 'configuration'}.md`;
-    const text = `Usage\n${rows}\ntimbala help ${command} ACTION explains an action and its options. See ${page}.\n`;
+    const text = `Usage\n${rows}\ntimbala help ${command} ACTION explains an action and its flags. See ${page}.\n`;
     if (['help', '--help', '-h'].includes(first)) return { kind: 'help', text };
     const guess = guessAt(
       first,
@@ -125,7 +125,7 @@ export function parseRuleCommand(
     );
   }
   const { words, summary, about, options }: ActionSyntax = actions[action];
-  const usage = `timbala ${action} ${words} [options]`.replace('  ', ' ');
+  const usage = `timbala ${action} ${words} [flags]`.replace('  ', ' ');
   const text = `${summary.charAt(0).toUpperCase()}${summary.slice(1)}. ${about}`.trim();
   return parserOf({ usage, about: text, options, parse: (given) => commandOf(action, given) })(rest, environment);
 }

@@ -143,7 +143,7 @@ class RuleHistory {
     if (kept.samplesCount > 0) {
       const retention = `Before ${new Date(whole.fromMs).toISOString()}, retention${whole.match && ` of ${whole.match}`}`;
       const why = whole.fromMs > this.#range.fromMs ? `${retention} may have removed what the rule reads. ` : '';
-      print?.(`  ${text(kept)} stay: the rule can't make them again. ${why}To be rid of them, ${byHand}.\n`);
+      print?.(`  ${text(kept)} stay: the rule can't make them again. ${why}To remove them, ${byHand}.\n`);
     }
     const deletes = replacement.deletes(deletesMax);
     if (deletes) return deletes;

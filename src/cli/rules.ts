@@ -89,7 +89,7 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
     ports.print(summaryOf(each.path, groupsOfFile(each)));
     if (each.text.trim() === '')
       ports.tell(
-        `${each.path} is empty. A node that has rules from it refuses that; to remove them, write groups: [] into it.\n`,
+        `${each.path} is empty. A node that has loaded rules from it rejects the empty file; to remove them, write groups: [] into it.\n`,
       );
   }
   for (const note of notes) ports.print(`${note}\n`);
@@ -131,7 +131,7 @@ async function sync(command: RuleCommand, ports: Ports): Promise<void> {
   const node = await tenantNode(command);
   const [tenant = defaultTenant, second] = await tenantsAt(node);
   if (second !== undefined || tenant === '*')
-    throw options.refuse('this user has several tenants, so --tenant is missing');
+    throw options.refuse('this user has several tenants, so --tenant is required');
   const documents = files
     .flatMap(({ groups }) => groups.map((group) => changeOf({ ...group, tenant }, false)))
     .map(({ name, text }) => ({ name, text }));

@@ -23,7 +23,7 @@ export function connectRunning(httpAddress: string, clock: Clock, random: Random
       hasAnswered = true;
       return new Uint8Array(body.buffer, body.byteOffset, body.length);
     }
-    const text = status === 200 ? 'is not the answer of a node' : body.toString();
+    const text = status === 200 ? 'is not a response from a Timbala node' : body.toString();
     const coded = codedErrorIn(status, text, `${node.url}: `);
     if (coded) throw coded;
     if (status === 404) throw notReached(node, tooOld);

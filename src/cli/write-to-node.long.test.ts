@@ -62,14 +62,14 @@ test('a write follows a redirect, and takes no page of a proxy for a success', a
     await startProxy(t, ({ url }, answer) => answer.writeHead(308, { location: `http://${host}${url}` }).end()),
   );
   const page = nodeAt(await startProxy(t, (_request, answer) => answer.end('<h1>Log in</h1>')));
-  await assert.rejects(writeToNode(page, body, new SystemClock()), /200 is not the answer of a node/);
+  await assert.rejects(writeToNode(page, body, new SystemClock()), /200 is not a Timbala node's response/);
 });
 
 test('what a node of an older release has skipped is counted, and no cause is guessed', async (t) => {
   const skipped = { 'x-timbala-skipped-samples': '7' };
   const older = nodeAt(await startProxy(t, (_request, answer) => answer.writeHead(204, skipped).end()));
   const [{ samplesCount, text } = assert.fail()] = await writeToNode(older, body, new SystemClock());
-  assert.match(`${samplesCount} ${text}`, /^7 the node is too old to say why/);
+  assert.match(`${samplesCount} ${text}`, /^7 this release of the node does not report the reason/);
 });
 
 suite('a refusal by TLS', { skip: hasOpenssl ? false : 'SKIPPED, NOT PROVED: no openssl' }, () => {
@@ -89,8 +89,11 @@ suite('a refusal by TLS', { skip: hasOpenssl ? false : 'SKIPPED, NOT PROVED: no 
 
     process.env['TIMBALA_NODE_CA_FILE'] = path('ca.crt');
     await write(`https://${host}`);
-    await assert.rejects(write(`https://${await startNode(t, section('other'))}`), /a name of the node that its cert/);
+    await assert.rejects(
+      write(`https://${await startNode(t, section('other'))}`),
+      /a host name that is in the node's cert/,
+    );
     const demand = `client_auth_type: RequireAndVerifyClientCert, client_ca_file: ${path('ca.crt')}`;
-    await assert.rejects(write(`https://${await startNode(t, section('node', demand))}`), /certificate of the client/);
+    await assert.rejects(write(`https://${await startNode(t, section('node', demand))}`), /client certificate/);
   });
 });

@@ -10,7 +10,7 @@ const patienceMs = 10 * minuteMs;
 const retryAfterMs = 2 * secondMs;
 /** A request without series, as a snappy block. */
 const emptyRequest = Uint8Array.of(0);
-const untold = 'the node is too old to say why; an operator finds samples-skipped in its log';
+const untold = 'this release of the node does not report the reason; look for samples-skipped in its log';
 
 interface WriteFailure extends RequestFailure {
   /** Undefined: there was no answer. */
@@ -63,5 +63,5 @@ async function tryWrite(node: AskedNode, body: Uint8Array, version: 1 | 2): Prom
   if (skipped !== null) return [{ reason: 'UNKNOWN', text: text.trim() || untold, samplesCount: Number(skipped) }];
   // 200 alone is no success: the log-in page of a proxy has it.
   if (status === 204) return [];
-  return { status, ...answerFailure(node, status, ok ? 'is not the answer of a node to a write' : text, 'write') };
+  return { status, ...answerFailure(node, status, ok ? "is not a Timbala node's response to a write" : text, 'write') };
 }

@@ -132,7 +132,7 @@ export class Clocks {
 /** A wrong clock in words, with what to do. */
 export function clockText(node: NodeName, offsetMs: number): string {
   const seconds = Math.round(Math.abs(offsetMs) / secondMs);
-  return `the clock of ${node} is ${seconds} s ${offsetMs < 0 ? 'behind' : 'ahead of'} the others; set it right there (NTP)`;
+  return `the clock of ${node} is ${seconds} s ${offsetMs < 0 ? 'behind' : 'ahead of'} the others; synchronize it with NTP`;
 }
 
 function middleOf(values: readonly number[]): number {

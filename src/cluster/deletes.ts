@@ -57,7 +57,7 @@ export class Deleter {
     const state = this.#state;
     const { name, clock, clocks } = state;
     if (state.self?.state !== 'active') {
-      throw new TimbalaError('DELETE_UNAVAILABLE', `${name} is not an active member; ask another node`);
+      throw new TimbalaError('DELETE_UNAVAILABLE', `${name} is not an active member; try another node`);
     }
     const request = { ...asked, toMs: Math.min(asked.toMs, clock.nowMs() + clocks.behindMs) };
     let greeting = await this.#putInForce(request);

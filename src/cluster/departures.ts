@@ -91,7 +91,7 @@ export class Departures {
     if (isAnswering) {
       throw new TimbalaError(
         'CLUSTER_ALIVE',
-        `${target} still responds; run the command decommission on that node instead`,
+        `${target} still responds; run timbala cluster decommission on that node instead`,
       );
     }
     await this.#state.change((clusterState) => clusterState.withRemoved(target));
@@ -100,7 +100,9 @@ export class Departures {
 
 function tooSmall(stayingCount: number, doubts: readonly string[]): TimbalaError {
   const remedy =
-    doubts.length > 0 ? 'ask one node at a time while the others are up, add a node first' : 'add a node first';
+    doubts.length > 0
+      ? 'decommission one node at a time while the others are up, add a node first'
+      : 'add a node first';
   const why = doubts.length > 0 ? ` (${doubts.join('; ')})` : '';
   return new TimbalaError(
     'CLUSTER_TOO_SMALL',

@@ -128,7 +128,7 @@ export class DocumentExchange implements DocumentSpread {
   async spread(change: () => Promise<void>): Promise<void> {
     const unavailable = (what: string): TimbalaError => new TimbalaError('DOCUMENTS_UNAVAILABLE', what);
     const { isServing, name } = this.#context.state;
-    if (!isServing) throw unavailable(`${name} is not an active member now; ask another node. Nothing was changed`);
+    if (!isServing) throw unavailable(`${name} is not an active member now; try another node. Nothing was changed`);
     const isHeard = await this.levelAll();
     // Only now have the members told their formats.
     const older = this.#others(false);

@@ -73,7 +73,7 @@ export async function clusterStateAtStart(given: ClusterNodeOptions, ports: Clus
   if (!other) return { clusterState: await readdressed(own, options, store) };
   const holdsNothing = await isEmptyStore(store);
   if (!mayYield(own, store.id, holdsNothing)) {
-    const reason = `a peer is of cluster ${other.clusterId}, this node of ${own.clusterId}: they stay apart`;
+    const reason = `a peer belongs to cluster ${other.clusterId}, but this node belongs to ${own.clusterId}, so they stay apart`;
     const remedy = 'take the peer out of --peers; or, to join its cluster, start with an empty data directory';
     log.error('cluster-other', { reason, remedy });
     return { clusterState: await readdressed(own, options, store), notice: `${reason}; ${remedy}` };
@@ -272,7 +272,7 @@ class Search {
     const ownId = this.#own?.clusterId;
     const answers = [
       ...failures,
-      ...members.map(({ peer, clusterState }) => `${peer} is of cluster ${clusterState.clusterId}, not ${ownId}`),
+      ...members.map(({ peer, clusterState }) => `${peer} belongs to cluster ${clusterState.clusterId}, not ${ownId}`),
       ...withoutCluster.map(({ peer, formerCluster }) =>
         formerCluster === undefined ? `${peer} has no cluster yet` : `${peer} has a copy from cluster ${formerCluster}`,
       ),

@@ -312,7 +312,8 @@ export class Exchange {
         return { kind: frame.kind, body: this.#header('record', state.topology.hash, undefined).copy() };
       }
       const handler = this.#handlers.get(topic);
-      if (!handler) throw new TimbalaError('PEER_UNKNOWN', `this version cannot answer ${topic}; a later one may`);
+      if (!handler)
+        throw new TimbalaError('PEER_UNKNOWN', `this version does not support the request ${topic}; upgrade this node`);
       const trace = mark === tracedSuffix ? new Trace(() => state.clock.monotonicMs(), topic) : undefined;
       return await handler(frame, reader, { from, store: header.store, work }, trace);
     } catch (error) {
@@ -331,6 +332,6 @@ function isSame(a: Uint8Array, b: Uint8Array): boolean {
 function setBack(code: ErrorCode, node: NodeName): TimbalaError {
   return new TimbalaError(
     code,
-    `the WAL of ${node} lacks records that it once had: its data directory was set back, or two nodes use copies of it`,
+    `the WAL of ${node} lacks records that it once had: its data directory was rolled back, or two nodes use copies of it`,
   );
 }

@@ -98,6 +98,8 @@ export class HorizonMover {
     if (state.decisions.mayMoveHorizons(missed.length, lostCount, members.length)) {
       return state.isClockTrusted ? undefined : `the clock of ${state.name} differs from those of the other members`;
     }
-    return missed.length > 0 ? `no answer from ${names(missed)}` : 'the samples of lost members are still being copied';
+    return missed.length > 0
+      ? `no response from ${names(missed)}`
+      : 'the samples of lost members are still being copied';
   }
 }

@@ -67,7 +67,9 @@ export function answerWithoutCluster(
       sentMs: 0,
       life: undefined,
       code: isRefusing ? 'CLUSTER_FOUNDING' : 'CLUSTER_NONE',
-      reason: isRefusing ? 'another founds a cluster, or this node is about to be of one' : 'of no cluster yet',
+      reason: isRefusing
+        ? 'another node is forming a cluster, or this node is about to join one'
+        : 'not in a cluster yet',
     });
     introductionDetails.write(writer, told);
     boolean.write(writer, told.hasSamples);

@@ -44,8 +44,8 @@ export async function confirmMove(
   if (states.length === 0) {
     throw new TimbalaError(
       'CLUSTER_NOT_FOUND',
-      `${self.name} has a new address, and waits until another member answers (${heard.failures.join('; ')}). ` +
-        `Start one. If all members are gone, or if this is a clone to be opened by itself, ${asCopy}`,
+      `${self.name} has a new address, and waits until another member responds (${heard.failures.join('; ')}). Start ` +
+        `one. If all members are gone, or if this is a clone to be opened by itself, ${asCopy}`,
     );
   }
   const latest = states.reduce((all, each) => all.merge(each), own);

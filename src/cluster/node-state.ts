@@ -287,7 +287,7 @@ export class NodeState {
   refuseUnkept(partitions: Iterable<number>, dropsCount: number): void {
     const [partition] = this.unkept(partitions, dropsCount);
     if (partition === undefined) return;
-    throw new TimbalaError('PEER_DROPPED', `partition ${partition} is moving to another node; ask again`);
+    throw new TimbalaError('PEER_DROPPED', `partition ${partition} is moving to another node; try again`);
   }
 
   /** For reads: throws if one of the partitions was dropped after `dropsCount` had this value, and may be gone. */
@@ -295,7 +295,7 @@ export class NodeState {
     if (this.dropsCount === dropsCount) return;
     for (const partition of partitions) {
       if ((this.#droppedAt.get(partition) ?? 0) > dropsCount) {
-        throw new TimbalaError('PEER_DROPPED', `partition ${partition} has moved to another node; ask again`);
+        throw new TimbalaError('PEER_DROPPED', `partition ${partition} has moved to another node; try again`);
       }
     }
   }

@@ -51,5 +51,5 @@ export function retentionNotes({ members, retentionMs }: ClusterState): string[]
 function ignoredText(member: Member, retentionMs: number): string {
   const ignored = retentionText(entryFields.ignoredRetentionMs.of(member));
   const what = `${member.name} joined with a --retention of ${ignored}, which is ignored: the cluster keeps ${retentionText(retentionMs)}`;
-  return `${what}. Correct the option there. To shorten the retention, restart a member with a value that it did not join with`;
+  return `${what}. Correct the flag there. To shorten the retention, restart a member with a value other than the one it joined with`;
 }

@@ -192,17 +192,16 @@ function underWay(status: Omit<ClusterStatus, 'underWay'>, isReplayed: boolean):
     members.some((member) => member.name === name && member.isAlive === false);
   const named = (names: readonly NodeName[]): string =>
     names.map((name) => (isDead(name) ? `${name} (does not respond)` : name)).join(', ');
-  if (!isReplayed) lines.push('this node reads its WAL after a start');
+  if (!isReplayed) lines.push('this node is replaying its WAL after a restart');
   for (const { name, state, isSelf, mayHoldAlone } of members) {
     if (mayHoldAlone && members.length > 1)
       lines.push(`${name} was the only node: queries need it until other nodes have its samples`);
-    if (state === 'joining')
-      lines.push(`${name} joins: it waits until two active nodes have it in their list of members`);
+    if (state === 'joining') lines.push(`${name} is joining, and waits until two active nodes list it as a member`);
     if (state !== 'leaving') continue;
     const what = isSelf
       ? `; ${partitions.held} partitions and a repair backlog of ${status.marks.marksCount} are left`
       : '';
-    lines.push(`${name} leaves: it sends its samples to the other nodes${what}`);
+    lines.push(`${name} is leaving, and is sending its samples to the other nodes${what}`);
   }
   for (const { store, waitsFor, isHealed } of losses) {
     if (!isHealed)

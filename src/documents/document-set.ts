@@ -106,7 +106,7 @@ export class DocumentSet {
     const refuse = (what: string): TimbalaError =>
       new TimbalaError('DOCUMENTS_TOO_LARGE', `${what}. Nothing was changed`);
     const large = changed.find(({ text }) => Buffer.byteLength(text) > documentBytesMax);
-    if (large) throw refuse(`${large.name} has more than ${documentBytesMax / mib} MiB; divide it`);
+    if (large) throw refuse(`${large.name} has more than ${documentBytesMax / mib} MiB; split it`);
     const growthOf = (some: readonly ClusterDocument[]): number =>
       bytesOf(some) - bytesOf(some.flatMap(({ name }) => this.get(name) ?? []));
     const freeBytes = this.freeBytes - growthOf(changed);

@@ -44,7 +44,7 @@ export async function* streamSeries(
   const frames = readChunkFrames(await node.stream(wrapSnappy(encodeReadRequest(queries, 'chunks'))));
   for (;;) {
     const { done, value } = await frames.next().catch((cause: unknown) => {
-      const what = 'the node broke its answer off, or the connection ended';
+      const what = 'the node aborted its response, or the connection ended';
       throw new TimbalaError('EXPORT_INTERRUPTED', `${what}: ${errorMessage(cause)}`, { cause });
     });
     if (done) return;

@@ -134,7 +134,7 @@ export class Kinds {
 }
 
 const refused = (what: string): TimbalaError =>
-  new TimbalaError('COMMAND_INVALID', `${what}; correct the option, and import again`);
+  new TimbalaError('COMMAND_INVALID', `${what}; correct the flag, and import again`);
 
 /** Of each wanted series, once for each of its blocks. */
 async function* behaviours(

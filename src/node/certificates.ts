@@ -30,7 +30,8 @@ export function checkKey(pem: string, certificate: X509Certificate, what: string
   } catch (cause) {
     throw new TimbalaError('PEER_TLS', `${what} has no private key in PEM format: ${errorMessage(cause)}`, { cause });
   }
-  if (!isItsKey) throw new TimbalaError('PEER_TLS', `${what} has the key of another certificate than --peer-tls-cert`);
+  if (!isItsKey)
+    throw new TimbalaError('PEER_TLS', `${what} has a key that does not match the certificate in --peer-tls-cert`);
 }
 
 /** Whether a certificate is for hosts, like those of nodes, and unlike those of authorities. */
@@ -64,11 +65,11 @@ export class Authority {
 
   /** Why a peer's certificate does not prove that it is the node at `host`. Undefined if it does. */
   faultOf(certificate: X509Certificate | undefined, host: string): string | undefined {
-    if (!certificate) return 'it has shown no certificate';
+    if (!certificate) return 'it presented no certificate';
     if (!isFor(certificate, host)) return `its certificate is not for ${host}`;
     if (this.#hasSigned(certificate)) return undefined;
     const issuer = certificate.issuer.replaceAll('\n', ', ');
-    const rule = "a node's certificate must not sign others, and other authorities have to be in --peer-tls-ca";
+    const rule = "a node's certificate must not sign others, and intermediate CAs must be in --peer-tls-ca";
     return `its certificate was signed by "${issuer}": ${rule}`;
   }
 
@@ -86,12 +87,13 @@ export class Authority {
       );
     }
     if (!this.#hasSigned(own)) {
-      doubts.push('the certificate of this node is not signed by an authority in --peer-tls-ca; others may refuse it');
+      doubts.push('the certificate of this node is not signed by a CA in --peer-tls-ca; other nodes may reject it');
     }
     const [fromMs, toMs] = [Date.parse(own.validFrom), Date.parse(own.validTo)];
-    if (nowMs < fromMs) doubts.push(`the certificate of this node holds from ${own.validFrom} only; look at the clock`);
+    if (nowMs < fromMs)
+      doubts.push(`the certificate of this node is not valid before ${own.validFrom}; check the clock`);
     if (nowMs > toMs - renewalMs) {
-      doubts.push(`the certificate of this node ends ${own.validTo}; make a new one, and start the node again`);
+      doubts.push(`the certificate of this node is valid only until ${own.validTo}; renew it, and restart the node`);
     }
     return doubts;
   }

@@ -41,11 +41,15 @@ const bytesPerMsMin = 20;
 const noObject: readonly SystemCode[] = ['ENOENT', 'ENOTDIR', 'EISDIR'];
 
 const failures = [
-  [['EACCES', 'EPERM'], 'OBJECTS_DENIED', 'give the user of this process the right to read and write it'],
+  [['EACCES', 'EPERM'], 'OBJECTS_DENIED', 'give the user of this process permission to read and write it'],
   [['EROFS'], 'OBJECTS_DENIED', 'mount the file system for writing, or choose another directory'],
   [['ENOSPC', 'EDQUOT'], 'OBJECTS_FULL', 'make room on its file system, or choose another directory'],
-  [['EEXIST', 'ENOTDIR'], 'OBJECTS_FAILED', 'a file is where a folder must be: move it, or choose another directory'],
-  [['EISDIR'], 'OBJECTS_FAILED', 'a folder is where the file must be: move it, or choose another directory'],
+  [
+    ['EEXIST', 'ENOTDIR'],
+    'OBJECTS_FAILED',
+    'a file is in the place of a directory: move it, or choose another location',
+  ],
+  [['EISDIR'], 'OBJECTS_FAILED', 'a directory is in the place of the file: move it, or choose another location'],
 ] as const;
 
 export class DirectoryObjects implements ObjectStore {
@@ -154,13 +158,13 @@ export class DirectoryObjects implements ObjectStore {
     const found = await this.#stat(this.place).catch(ignore(['ENOENT']));
     const device = (found ?? (await this.#stat(parent).catch(ignore(['ENOENT']))))?.device;
     if (device === undefined) {
-      const remedy = 'check the path, and that its file system is mounted. If both are right, create that folder';
+      const remedy = 'check the path, and that its file system is mounted. If both are right, create that directory';
       throw new TimbalaError('OBJECTS_MISSING', `${parent} does not exist, so ${this.place} is not made; ${remedy}`);
     }
     if (found?.isFolder && device === this.#device) return device;
     if (found && (await this.#call(readMs, 'readdir', this.place)).length > 0) return (this.#device = device);
     if ((this.#device ?? device) === device) return device;
-    const remedy = 'mount that again. If the change is meant, start this program again';
+    const remedy = 'mount it again. If the change is intended, restart this program';
     throw new TimbalaError(
       'OBJECTS_MISSING',
       `${this.place} is no longer on the file system that has its objects; ${remedy}`,

@@ -18,8 +18,8 @@ const codeByErrno: Readonly<Record<string, ErrorCode>> = {
 const remedyByErrno: Readonly<Record<string, string>> = {
   EMFILE: 'the process has no file descriptor left: raise its limit (LimitNOFILE, ulimit -n)',
   ENFILE: 'the machine has no file descriptor left: raise fs.file-max',
-  EACCES: 'give the user of this process the right to read and write it',
-  EPERM: 'give the user of this process the right to read and write it',
+  EACCES: 'give the user of this process permission to read and write it',
+  EPERM: 'give the user of this process permission to read and write it',
 };
 
 /** Converts an error of node:fs. `path` is the path that the reader of the message knows. */

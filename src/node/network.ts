@@ -50,15 +50,15 @@ const plainSockets: Sockets = {
 
 async function securedSockets({ key, certificate: cert, authority: ca }: StreamSecurity): Promise<Sockets> {
   // Node would take an empty authority for all that browsers trust.
-  const authorities = parseCertificates(ca, 'the authority of peers');
-  const authority = new Authority(authorities, parseCertificates(cert, 'the certificate for peers'));
+  const authorities = parseCertificates(ca, 'the peer CA certificate');
+  const authority = new Authority(authorities, parseCertificates(cert, 'the peer certificate'));
   // Loaded only if it is used: most nodes run without TLS.
   const tls = await import('node:tls');
   const common = { key, cert, ca, minVersion: 'TLSv1.3' } as const;
   try {
     tls.createSecureContext(common);
   } catch (cause) {
-    const message = `certificate, key and authority do not fit, or are no PEM: ${errorMessage(cause)}`;
+    const message = `the certificate, key and CA do not match, or are not in PEM format: ${errorMessage(cause)}`;
     throw new TimbalaError('PEER_TLS', message, { cause });
   }
   return {

@@ -31,7 +31,7 @@ export function directoryOf(url: string): string {
       'OBJECTS_INVALID',
       `${reason}; write a directory or s3://BUCKET/PREFIX, and name the server of a bucket as its endpoint`,
     );
-  if (url.trim() === '') throw refuse('the address of the objects is empty');
+  if (url.trim() === '') throw refuse('the storage location is empty');
   if (/^file:\//i.test(url)) {
     try {
       return fileURLToPath(url);

@@ -102,7 +102,7 @@ test('missing, empty and invalid certificate files are refused by name', async (
   await assert.rejects(() => readAll({ authority: damaged }), /PEER_TLS: --peer-tls-ca .*damaged certificate/);
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   const other = path('other', String(privateKey.export({ type: 'pkcs8', format: 'pem' })));
-  await assert.rejects(() => readAll({ key: other }), /PEER_TLS: --peer-tls-key .*the key of another certificate/);
+  await assert.rejects(() => readAll({ key: other }), /PEER_TLS: --peer-tls-key .*does not match the certificate/);
   await readAll({});
 });
 
@@ -119,13 +119,13 @@ test('there is a warning if the own certificate can sign others, or expires soon
     await doubts(validFromDate, 1),
     /^the certificate of this node can sign .*basicConstraints=critical,CA:FALSE$/,
   );
-  assert.match(await doubts(validFromDate, -1), /look at the clock/);
-  assert.match(await doubts(validToDate, -1), /make a new one/);
+  assert.match(await doubts(validFromDate, -1), /check the clock/);
+  assert.match(await doubts(validToDate, -1), /renew it/);
 });
 
 test('an empty authority is refused, because it would mean all that browsers trust', async () => {
   await assert.rejects(
     NodeNetwork.secured({ certificate: testCertificate, key: testKey, authority: '' }),
-    /PEER_TLS: the authority of peers has no certificate/,
+    /PEER_TLS: the peer CA certificate has no certificate/,
   );
 });

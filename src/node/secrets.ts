@@ -16,8 +16,11 @@ export async function readGossipKeys(path: string): Promise<Uint8Array[]> {
     if (text === '') continue;
     const key = Buffer.from(text, 'base64');
     if (!base64Key.test(text) || !keyLengths.includes(key.length)) {
-      const remedy = 'make one by `openssl rand -base64 32`';
-      throw new TimbalaError('GOSSIP_KEY', `${path}, line ${index + 1}: no 16, 24 or 32 bytes in base64; ${remedy}`);
+      const remedy = 'generate one with `openssl rand -base64 32`';
+      throw new TimbalaError(
+        'GOSSIP_KEY',
+        `${path}, line ${index + 1}: expected 16, 24 or 32 bytes in base64; ${remedy}`,
+      );
     }
     keys.push(new Uint8Array(key));
   }

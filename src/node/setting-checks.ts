@@ -44,11 +44,15 @@ export const settingChecks: SettingChecks = {
     }
     const isInUse = await holdsSomething(folder);
     const toBucket = isInUse ? 'copy its files there, then write' : 'write';
-    return { folder, isInUse, remedy: `For a bucket, ${toBucket} s3://BUCKET/PREFIX. For the folder, remove them` };
+    return {
+      folder,
+      isInUse,
+      remedy: `For a bucket, ${toBucket} s3://BUCKET/PREFIX. To keep using the directory, remove these settings`,
+    };
   },
 
   checkTls(tls) {
-    if (tls.ca !== undefined) parseCertificates(tls.ca, 'the authority');
+    if (tls.ca !== undefined) parseCertificates(tls.ca, 'the CA certificate');
     checkKeyPair(tls, 'the certificate and its key', 'CONFIG_FILE');
   },
 };

@@ -107,7 +107,7 @@ export class ProcessThreads implements Threads {
   async profile(kind: ProfileKind, durationMs: number, signal: AbortSignal): Promise<ThreadProfile[]> {
     const { startSampler } = await import('./thread-samplers.ts');
     if (this.#recording) {
-      throw new TimbalaError('PROFILE_RUNNING', 'the node takes another profile now; ask again when that has ended');
+      throw new TimbalaError('PROFILE_RUNNING', 'the node is already taking a profile; try again when it has finished');
     }
     const recording = new Recording((worker) => startSampler(kind, worker));
     this.#recording = recording;

@@ -32,8 +32,8 @@ export interface ReportTerms {
 }
 
 const refusedText =
-  'ALERTS_REFUSED: an Alertmanager has called alerts of this rule invalid. Older ones take only letters, digits and _ in the names of ' +
-  'labels and annotations; an operator finds its answer in the log';
+  'ALERTS_REFUSED: an Alertmanager rejected alerts of this rule as invalid. Older versions accept only ' +
+  "letters, digits and _ in label and annotation names. Its response is in the node's log";
 
 /** About that of its JSON. */
 const lengthOf = ({ labels, annotations }: Alert): number =>

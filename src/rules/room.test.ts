@@ -77,7 +77,7 @@ test('results, labels, annotations and the queries of templates all count', asyn
 test('a rule whose alerts pile up forgets them, and goes on', async () => {
   const errors = await errorsOf({ labels: { value: '{{ $value }}' } }, 12);
   const first = errors.findIndex(Boolean);
-  assert.match(errors[first] ?? '', /^RULE_TOO_LARGE: .* resolved lately/);
+  assert.match(errors[first] ?? '', /^RULE_TOO_LARGE: .* recently resolved/);
   assert(first > 1 && errors[first + 1] === '');
 });
 

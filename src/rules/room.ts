@@ -97,7 +97,7 @@ export class RuleRoom {
 
   /** For all alerts of a rule, with those that stay without a result. */
   demandAlerts(group: RuleGroup, rule: AlertingRule, alerts: HeldState['alerts']): Error | undefined {
-    const what = `its ${alerts.size} alerts, with those that were resolved lately,`;
+    const what = `its ${alerts.size} alerts, including recently resolved ones,`;
     return this.demand(group, rule, stateBytes(rule, { alerts, outputs: [] }), what);
   }
 

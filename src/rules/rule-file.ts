@@ -242,7 +242,7 @@ function ruleOf(given: z.output<typeof ruleShape>, id: string, all: TextPairs, r
   if (record !== '') {
     const unfit = { for: given.for, keep_firing_for: given.keep_firing_for, annotations: annotations.length };
     for (const [field, value] of Object.entries(unfit)) if (value > 0) refuse('only an alert can have this', field);
-    if (/[{}]/.test(record)) refuse('a name has no braces; labels belong into expr or labels', 'record');
+    if (/[{}]/.test(record)) refuse("a name can't contain braces; put labels in expr or labels", 'record');
     if ([slotName, completionName, sinceName].some((name) => name === record))
       refuse('this name is reserved', 'record');
     return { ...base, kind: 'recording' };

@@ -139,7 +139,7 @@ test('scrapes wait for storage, and above their bound the oldest are dropped and
     bench.stored.length = 0;
     bench.isStorageAway = true;
     await bench.run(minutes * minuteMs, fixed('a'));
-    assert.match(bench.problems, /wait for storage: STORE_FULL/);
+    assert.match(bench.problems, /waiting for storage: STORE_FULL/);
     bench.isStorageAway = false;
     await bench.run(minuteMs);
     assert.deepEqual(
@@ -247,7 +247,10 @@ test('a target is told how long the node really waits, so a probe that gives up 
   marginMs = -50;
   await bench.run(30_000);
   const [run] = bench.scraper.runs.values();
-  assert.match(run?.last?.failure ?? '', /within 9.7\d+s, which the next scrape leaves of the scrape_timeout of 10s/);
+  assert.match(
+    run?.last?.failure ?? '',
+    /within 9.7\d+s, because the next scrape is due before the scrape_timeout of 10s/,
+  );
 });
 
 test('markers for which storage does not answer are a problem, for ten minutes', async () => {
@@ -305,7 +308,7 @@ test('a second writer of a target is reported, and so is a member with other tar
     );
     await bench.run(5000);
   }
-  assert.equal(bench.problems, 'The job j has had other targets on two:1 for ten minutes.');
+  assert.equal(bench.problems, 'The job j has had different targets on two:1 for ten minutes.');
 });
 
 test('on members with different hosts, a target on loopback gets the name of its host', async () => {

@@ -105,7 +105,7 @@ export class ScrapeWatch {
       rest.invalidCount > 0 && `skips invalid targets (${rest.invalidCount}): ${rest.mistake}`,
       rest.skippedCount > 0 && `skips ${rest.skippedCount} of its targets: ${this.#state.memory.shortage}`,
       refusal && `scrapes nothing: ${refusal}`,
-      members && `has had other targets on ${members} for ten minutes`,
+      members && `has had different targets on ${members} for ten minutes`,
     ];
     const remedy = `Check the job in ${job.settings.places.job}.`;
     return texts.filter(Boolean).map((text) => ({ level: 'warning', what: `The job ${job.name} ${text}.`, remedy }));
@@ -119,32 +119,32 @@ export class ScrapeWatch {
     if (!team.hasClock)
       warn(
         "This node does not scrape: it reaches too few members to know the cluster's time.",
-        'See the page Cluster.',
+        'See the Cluster page.',
       );
     for (const failure of outbox.failures)
-      warn(`Scraped samples wait for storage: ${failure}.`, 'Remove the cause. The node tries again by itself.');
+      warn(`Scraped samples are waiting for storage: ${failure}.`, 'Fix the cause. The node retries automatically.');
     const recentMs = this.#ports.clock.monotonicMs() - patienceMs;
     if (outbox.lastDrop && outbox.lastDrop.atMs > recentMs)
       warn(
         `Scrapes were lost in the last ten minutes: ${outbox.lastDrop.reason}.`,
-        'Remove the cause, scrape less often, or raise --memory.',
+        'Fix the cause, scrape less often, or raise --memory.',
       );
     if (stored.lastFailure && stored.lastFailure.atMs > recentMs)
       warn(
         `Series that have ended may lack their stale markers, so queries show them for five more minutes: ${stored.lastFailure.reason}.`,
-        'Remove the cause. This problem ends ten minutes after the last failure.',
+        'Fix the cause. This warning clears ten minutes after the last failure.',
       );
     for (const pool of this.#state.pools.values()) problems.push(...this.problemsOf(pool));
     if (this.#doubled) {
       warn(
         `Something else also writes the series of the target ${this.#doubled.target.labels}, so they have too many samples.`,
-        'Remove remote_write from the Prometheus that scrapes it, or give that the external label __replica__.',
+        'Remove remote_write from the Prometheus that scrapes it, or give that Prometheus the external label __replica__.',
       );
     }
     if (this.#isClockAhead) {
       warn(
-        'The clocks of most targets are over an hour behind that of this node. Retention by time follows theirs.',
-        'Set the wrong clocks right (NTP).',
+        "The clocks of most targets are over an hour behind this node's clock, so time-based retention uses the targets' time.",
+        'Synchronize the clocks with NTP.',
       );
     }
     return problems;

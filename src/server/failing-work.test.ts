@@ -40,7 +40,7 @@ test('a flush that fails and a wrong rewrite are problems at once', async () => 
   assert.deepEqual(shown(), ['Writing recent samples to data files has failed: DISK_IO: größe.']);
   await fail('rewrite-mismatch', { reason: 'a series' }, 1, 0);
   await clock.advance(60 * minuteMs);
-  assert.match(shown().join(), /^The node has rewritten samples wrongly.*: a series\.$/);
+  assert.match(shown().join(), /^Rewritten samples failed verification.*: a series\.$/);
 });
 
 test('a burst, failures now and then, and a member that is away are no such problem', async () => {

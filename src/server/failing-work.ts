@@ -16,8 +16,8 @@ const [shortMs, mediumMs, longMs] = [minuteMs, 5 * minuteMs, 3 * hourMs];
 export const watchedWork: ReadonlyMap<string, readonly [work: string, pauseMs: number]> = new Map([
   ['flush-failed', ['Writing recent samples to data files', shortMs]],
   ['log-write-failed', ['Writing the WAL', shortMs]],
-  ['generation-not-opened', ['Starting a new file of the WAL', shortMs]],
-  ['log-not-removed', ['Removing old files of the WAL', longMs]],
+  ['generation-not-opened', ['Starting a new WAL segment', shortMs]],
+  ['log-not-removed', ['Removing old WAL segments', longMs]],
   ['maintenance-failed', ['Merging or expiring data files', mediumMs]],
   ['part-check-failed', ['Checking data files', mediumMs]],
   ['part-not-removed', ['Removing old data files', longMs]],
@@ -27,18 +27,18 @@ export const watchedWork: ReadonlyMap<string, readonly [work: string, pauseMs: n
   ['delete-not-settled', ['Applying a delete', shortMs]],
   ['correction-not-saved', ['Preparing data files for comparisons', mediumMs]],
   ['retention-state-not-saved', ['Saving the state of retention', longMs]],
-  ['metadata-not-saved', ['Saving the metadata of metrics', mediumMs]],
+  ['metadata-not-saved', ['Saving metric metadata', mediumMs]],
   ['active-series-not-saved', ['Saving the list of active series', longMs]],
   ['self-scrape-failed', ["Storing the node's own metrics", shortMs]],
   ['traces-not-sent', ['Sending traces', 2 * mediumMs]],
   ['removed-rule-not-ended', ['Marking the series of a removed rule as stale', mediumMs]],
   ['front-ended', ['A thread for writes', mediumMs]],
   ['lane-thread-ended', ['A thread for writes', mediumMs]],
-  ['rules-worker-died', ['The thread for rules', mediumMs]],
-  ['piece-worker-died', ['The thread that fills a node', mediumMs]],
+  ['rules-worker-died', ['The rule evaluation thread', mediumMs]],
+  ['piece-worker-died', ['The thread that copies data to a new node', mediumMs]],
   ['hello-failed', ['Exchanging the cluster state', shortMs]],
   ['documents-not-exchanged', ['Exchanging rules and limits with other members', shortMs]],
-  ['metadata-not-exchanged', ['Exchanging the metadata of metrics with other members', shortMs]],
+  ['metadata-not-exchanged', ['Exchanging metric metadata with other members', shortMs]],
   ['active-series-not-fetched', ['Fetching counts of active series from other members', shortMs]],
   ['audit-failed', ['The daily comparison of copies', hourMs]],
   ['drop-failed', ['Removing samples that other members now own', shortMs]],
@@ -47,8 +47,8 @@ export const watchedWork: ReadonlyMap<string, readonly [work: string, pauseMs: n
 
 /** By log event: what has happened. Its reason follows. */
 export const alarms: ReadonlyMap<string, string> = new Map([
-  ['rewrite-mismatch', 'The node has rewritten samples wrongly, and has discarded the result'],
-  ['merge-given-up', 'A merge has been given up until the next start, and its data files stay as they are'],
+  ['rewrite-mismatch', 'Rewritten samples failed verification, and the node has discarded the result'],
+  ['merge-given-up', 'A merge has been suspended until the next restart, and its data files stay as they are'],
   ['derived-data-wrong', 'A data file had wrong rollups or a wrong index, and is written again from its samples'],
   ['unflushed-not-read', `A file in unflushed/ can't be read, so its samples are missing`],
 ]);
@@ -125,7 +125,7 @@ export class FailingWork {
       const isLasting = count >= failuresCountMin && lastMs - firstMs >= lastingMsMin;
       if (!isLasting && event !== urgentEvent) return [];
       const what = `${work} ${isLasting ? 'keeps failing' : 'has failed'}: ${reason}.`;
-      return { level: 'warning', what, remedy: `Remove the cause. The node tries again by itself. ${inLog}` };
+      return { level: 'warning', what, remedy: `Fix the cause. The node retries automatically. ${inLog}` };
     });
   }
 

@@ -13,7 +13,7 @@ export const placeKeys = {
   region: text.optional(),
   tls_config: section({ ca_file: text.optional(), cert_file: text.optional(), key_file: text.optional() }).optional(),
   credentials_file: text.optional(),
-  credentials: z.literal('aws', 'expected aws; keys belong in credentials_file').optional(),
+  credentials: z.literal('aws', 'expected aws; access keys belong in credentials_file').optional(),
 };
 
 export function placeOf(given: z.output<z.ZodObject<typeof placeKeys>>, { path, files }: FileReading): ObjectPlace {
@@ -46,7 +46,7 @@ export async function checkPlace(
   await attempt(['timbala', name], () => settingChecks.checkPlace(place));
   const idle = await settingChecks.idleSettings(place);
   if (!idle) return;
-  const what = `${idle.folder} is a folder on this machine, so the endpoint, region and keys beside it have no effect`;
+  const what = `${idle.folder} is a directory on this machine, so its endpoint, region and credentials have no effect`;
   const error = file.mistake(['timbala', name, 'url'], `${what}. ${idle.remedy}`);
   if (!idle.isInUse) throw error;
   warn(error);
@@ -66,7 +66,7 @@ export function placeGroup(
   const change =
     file.path === undefined
       ? `Write \`timbala.${sectionName}\` into a configuration file, and restart the node with \`--config-file=FILE\`.`
-      : `${place ? 'Edit' : 'Add'} \`timbala.${sectionName}\` in \`${file.path}\`. The node follows the file within seconds.`;
+      : `${place ? 'Edit' : 'Add'} \`timbala.${sectionName}\` in \`${file.path}\`. The node reloads the file within seconds.`;
   if (!place) return { settings: [], change };
   const all = {
     url: withoutSecrets(place.url),

@@ -153,7 +153,7 @@ function parseHostPort(text: string, context: z.RefinementCtx): HostPort {
 
 /** Default of memberlist. */
 const gossipPortDefault = 7946;
-const peerPortExpected = 'expected a port from 1 to 65534: the port above it is taken for samples and queries';
+const peerPortExpected = 'expected a port from 1 to 65534, because the next port is used for samples and queries';
 
 /** The peer protocol uses the next higher port, which must exist. */
 function hasPeerPort({ port }: HostPort): boolean {
@@ -167,7 +167,7 @@ function parsePeers(text: string, context: z.RefinementCtx): HostPort[] {
     const match = /^(\[[0-9a-fA-F:.]+\]|[^:[\]\s]+)(?::(\d{1,5}))?$/.exec(part);
     const peer = { host: (match?.[1] ?? '').replace(/^\[|\]$/g, ''), port: Number(match?.[2] ?? gossipPortDefault) };
     if (!match || !hasPeerPort(peer)) {
-      context.addIssue(`${JSON.stringify(part)}: expected HOST or HOST:PORT or [IPV6]:PORT, several with commas`);
+      context.addIssue(`${JSON.stringify(part)}: expected HOST or HOST:PORT or [IPV6]:PORT, separated by commas`);
       return z.NEVER;
     }
     peers.push(peer);
@@ -204,7 +204,7 @@ function parseHostNames(text: string, context: z.RefinementCtx): string[] {
   const names = text.split(',').flatMap((each) => each.trim() || []);
   const wrong = names.find((name) => !/^[\w.-]+$/.test(name));
   if (wrong !== undefined) {
-    context.addIssue(`${JSON.stringify(wrong)}: expected host names without a port, several with commas`);
+    context.addIssue(`${JSON.stringify(wrong)}: expected host names without a port, separated by commas`);
   }
   return names;
 }
@@ -218,7 +218,7 @@ function parseReplicaLabels(text: string, context: z.RefinementCtx): string[] {
   for (const name of names) {
     if (!/^[a-zA-Z_][\w.-]*$/.test(name)) {
       context.addIssue(
-        `${JSON.stringify(name)}: expected names of labels such as prometheus_replica, several with commas`,
+        `${JSON.stringify(name)}: expected names of labels such as prometheus_replica, separated by commas`,
       );
     } else if (identifyingLabels.includes(name) || reservedLabels.includes(name)) {
       context.addIssue(
@@ -249,13 +249,13 @@ function parseTraceUrl(text: string, context: z.RefinementCtx): string | undefin
 
 /** The headings of the help, in its order. */
 export const optionGroups = {
-  usual: 'Options that most people need',
+  usual: 'Common flags',
   http: 'HTTP and browsers',
   queries: 'Queries',
   otlp: 'OpenTelemetry',
   cluster: 'Cluster',
   'peer-security': 'Encryption between nodes',
-  process: 'Memory, log and traces',
+  process: 'Resources, logging and tracing',
 } as const;
 
 export type OptionGroup = keyof typeof optionGroups;
@@ -303,7 +303,7 @@ export const options = {
     schema: optionalPath,
     placeholder: 'FILE',
     defaultText: '',
-    help: "users and certificates of the HTTP API, in the format of Prometheus's web configuration file; read again when it changes",
+    help: "authentication and TLS for the HTTP API, in the format of Prometheus's web configuration file; reloaded when it changes",
   },
   'config-file': {
     group: 'usual',
@@ -311,8 +311,8 @@ export const options = {
     placeholder: 'FILE',
     defaultText: '',
     help:
-      'a prometheus.yml with scrape jobs, rules and Alertmanagers. ' +
-      'Its section timbala sets limits, retention by selector, backups and the bucket',
+      'a prometheus.yml with scrape jobs, rules and Alertmanagers. Its timbala section ' +
+      'sets limits, retention by selector, backups and the bucket',
   },
   scrape: {
     group: 'usual',
@@ -327,29 +327,29 @@ export const options = {
     placeholder: 'REGEX',
     defaultText: '.*',
     help:
-      'origins whose web pages may read, such as https?://(a|b)\\.example. ' +
-      'If the expression does not match every host, they may also write and delete',
+      'CORS origins that may query the node, such as https?://(a|b)\\.example. If you ' +
+      'restrict the origins, the matching ones may also write and delete',
   },
   'http-host-names': {
     group: 'http',
     schema: z.string().transform(parseHostNames),
     placeholder: 'NAME,…',
     defaultText: '',
-    help: "further host names of the node, such as a proxy's. A browser may send changes only to a name that the node knows",
+    help: "additional host names of the node, such as a proxy's. Writes and deletes from a browser are accepted only under a known name",
   },
   'http-admin': {
     group: 'http',
     schema: onOff,
     placeholder: 'on|off',
     defaultText: 'on',
-    help: 'off: refuse deletes and changes of the cluster over HTTP',
+    help: 'off: disable the admin API, which deletes data and changes the cluster',
   },
   'gossip-bind-addr': {
     group: 'cluster',
     schema: hostPort.refine(hasPeerPort, peerPortExpected),
     placeholder: 'HOST:PORT',
     defaultText: `:${gossipPortDefault}`,
-    help: 'address for gossip between nodes (UDP and TCP); the next TCP port is for peers. Without --peers, the node founds a cluster',
+    help: 'address for gossip between nodes (UDP and TCP); the next TCP port carries samples. Without --peers, this forms a new cluster',
   },
   'gossip-advertise-addr': {
     group: 'cluster',
@@ -370,21 +370,21 @@ export const options = {
     schema: z.string(),
     placeholder: 'NAME',
     defaultText: '',
-    help: 'failure zone of the node, such as a rack. The copies of a sample are in different zones. Fixed once the node has joined',
+    help: "availability zone or rack of the node. Replicas are placed in different zones. It can't be changed after the node has joined",
   },
   'gossip-key-file': {
     group: 'peer-security',
     schema: optionalPath,
     placeholder: 'FILE',
     defaultText: '',
-    help: 'keys that encrypt gossip, one per line in base64. The first one encrypts, all decrypt. Read again on SIGHUP',
+    help: 'gossip encryption keys, one per line in base64. The first key encrypts, and any of them can decrypt. Reloaded on SIGHUP',
   },
   'peer-tls-cert': {
     group: 'peer-security',
     schema: optionalPath,
     placeholder: 'FILE',
     defaultText: '',
-    help: "certificate (PEM) for the host in the node's name; turns on TLS between nodes. Needs the next two options",
+    help: "certificate (PEM) for the node's advertised host; enables TLS between nodes. Requires --peer-tls-key and --peer-tls-ca",
   },
   'peer-tls-key': {
     group: 'peer-security',
@@ -398,21 +398,21 @@ export const options = {
     schema: optionalPath,
     placeholder: 'FILE',
     defaultText: '',
-    help: 'certificate (PEM) of the authority that signed the certificates of all nodes',
+    help: 'CA certificate (PEM) with which the certificates of all nodes are verified',
   },
   'otlp-translation-strategy': {
     group: 'otlp',
     schema: word.pipe(z.enum(translationStrategies, `expected ${translationStrategies.join(', ')}`)),
     placeholder: 'NAME',
     defaultText: usualOtlpSettings.translationStrategy,
-    help: "how OTLP names are translated to Prometheus names, as in the section otlp of Prometheus's configuration",
+    help: "how OTLP names are translated to Prometheus names, as in the otlp section of Prometheus's configuration",
   },
   'otlp-promote-resource-attributes': {
     group: 'otlp',
     schema: word.transform((text) => text.split(',').flatMap((name) => name.trim() || [])),
     placeholder: 'NAME,…',
     defaultText: '',
-    help: 'attributes of OTLP resources that become labels of all their series, such as k8s.namespace.name',
+    help: 'OTLP resource attributes that become labels of all their series, such as k8s.namespace.name',
   },
   'otlp-keep-identifying-resource-attributes': {
     group: 'otlp',
@@ -433,7 +433,7 @@ export const options = {
     schema: word.transform(parseTraceUrl),
     placeholder: 'URL',
     defaultText: '',
-    help: 'endpoint that receives traces, OTLP over HTTP, such as http://collector:4318/v1/traces. Certificates: docs/operating/network.md',
+    help: 'OTLP/HTTP endpoint that receives traces, such as http://collector:4318/v1/traces. For TLS, see docs/operating/network.md',
   },
   'log-level': {
     group: 'process',
@@ -468,7 +468,7 @@ export const options = {
     schema: word.transform(parseProcessors),
     placeholder: 'NUMBER',
     defaultText: '',
-    help: 'number of processors that the node may use; by default the limit of its container, or those of the machine',
+    help: 'number of CPUs that the node may use; by default the limit of its container, or all CPUs of the machine',
   },
   lanes: {
     group: 'process',

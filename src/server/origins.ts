@@ -56,7 +56,10 @@ export class Origins {
     const isForeign = site === undefined ? isOther(origin, host) : site !== 'same-origin' && !isByPerson(request);
     if (isForeign) {
       const page = origin === undefined ? 'a web page of another origin' : `a web page of ${JSON.stringify(origin)}`;
-      return `ORIGIN_REFUSED: ${page} may not change anything here, and nothing was changed; --http-cors-origin can name its origin`;
+      return (
+        `ORIGIN_REFUSED: ${page} may not change anything here, and nothing was ` +
+        'changed; to allow it, add its origin to --http-cors-origin'
+      );
     }
     // So a GET over plain HTTP may come from an image on any page.
     if (site === undefined && origin === undefined && request.method === 'GET' && isFromBrowser(request)) {

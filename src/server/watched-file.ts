@@ -149,7 +149,7 @@ class Watcher<Config> implements WatchedFile<Config> {
       const [reason, before] = [errorMessage(error), this.#complaint];
       this.#complaint = reason;
       if (isLasting?.(error)) this.#pending = undefined;
-      if (reason !== before) onMistake({ reason, consequence: 'the previous configuration stays in force' });
+      if (reason !== before) onMistake({ reason, consequence: 'the previous configuration stays in effect' });
     });
     return done;
   }

@@ -63,7 +63,7 @@ export function clientSettingsOf(given: Given, readNamed: (path: string) => stri
   const content = (inline: string, path: string): string => (path === '' ? inline : readNamed(path).trim());
   const { tls_config: tls } = given;
   if (tls && !(tls.cert || tls.cert_file) !== !(tls.key || tls.key_file))
-    refuse('tls_config', 'a certificate needs its key, and a key its certificate');
+    refuse('tls_config', 'a client certificate and its key must be set together');
   // An empty file must not count as none: all authorities of the system would be trusted.
   const pem = (inline: string, path: string): string | undefined =>
     content(inline, path) || (path === '' ? undefined : refuse('tls_config', `${path} is empty`));
@@ -128,5 +128,5 @@ function proxyOf(given: Given, refuse: Refuse): ClientProxy | undefined {
 /** The value may be a secret, so the error does not show it. */
 function checkHeader(key: string, name: string, value: string, refuse: Refuse): void {
   if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name) || !/^[\t\x20-\x7e]*$/.test(value))
-    refuse(key, `${name} has characters that no header can carry`);
+    refuse(key, `${name} has characters that are invalid in an HTTP header`);
 }

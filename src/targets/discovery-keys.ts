@@ -62,7 +62,7 @@ const kubernetes = section({
         given.bearer_token_file ||
         given.oauth2
       ),
-    "a log-in and tls_config need api_server; without it, the pod's service account is used",
+    "authentication and tls_config need api_server; without it, the pod's service account is used",
   );
 export type KubernetesSettings = z.output<typeof kubernetes>;
 

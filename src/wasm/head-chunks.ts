@@ -215,7 +215,7 @@ export class ChunkReader {
 }
 
 function frameCorrupt(what: string): TimbalaError {
-  return new TimbalaError('HEAD_FRAME_CORRUPT', `${what}; the query cannot be answered`);
+  return new TimbalaError('HEAD_FRAME_CORRUPT', `${what}; the query cannot be evaluated`);
 }
 
 /** The limits of some series in an active generation, from the time of Head.outlineSeries. */

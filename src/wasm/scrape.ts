@@ -109,7 +109,7 @@ export class ScrapeKernel {
   #growTo(bytesCount: number): number {
     const grantedBytes = Math.ceil((1.03 * bytesCount) / pageBytes) * pageBytes;
     if (grantedBytes > memoryBytesMax)
-      throw new TimbalaError('WIRE_TOO_LARGE', 'the answer needs more than 2 GiB of memory');
+      throw new TimbalaError('WIRE_TOO_LARGE', 'the response needs more than 2 GiB of memory');
     this.#demand(grantedBytes - this.#grantedBytes);
     if (grantedBytes > this.memoryBytes) {
       this.#memory.grow((grantedBytes - this.memoryBytes) / pageBytes);

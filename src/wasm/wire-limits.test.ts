@@ -143,7 +143,7 @@ test('samples out of range are left out and counted, and the range includes its 
     [old?.reason, old?.samplesCount, future?.reason, future?.samplesCount],
     ['OUT_OF_BOUNDS_OLD', 1, 'OUT_OF_BOUNDS_FUTURE', 2],
   );
-  assert.match(old?.text ?? '', new RegExp(`^series up: timestamp ${minMs - 1} ms is before`));
+  assert.match(old?.text ?? '', new RegExp(`^series up: timestamp ${minMs - 1} ms is older`));
   assert.match(future?.text ?? '', new RegExp(`timestamp ${maxMs + 1} ms is too far in the future`));
   const gone = { ...series, timestampsMs: [0], values: new Float64Array(1) };
   assert.equal(

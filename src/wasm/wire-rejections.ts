@@ -68,7 +68,7 @@ export function readRejections(memory: ArrayBufferLike, address: number, symbols
 function why(reason: RejectionReason, name: string, timestampMs: number): string {
   switch (reason) {
     case 'OUT_OF_BOUNDS_OLD':
-      return `timestamp ${timestampMs} ms is before the time that is kept; raise the time or the size in --retention`;
+      return `timestamp ${timestampMs} ms is older than the retention period; raise the time or the size in --retention`;
     case 'OUT_OF_BOUNDS_FUTURE':
       return `timestamp ${timestampMs} ms is too far in the future; check the unit of the times, and the clocks`;
     case 'LABEL_REFERENCE_INVALID':

@@ -245,7 +245,7 @@ export class WireKernel {
           `the labels of the new series have more than ${this.limits.decompressedBytesMax} bytes written out; send fewer samples at once`,
         );
       default:
-        return new TimbalaError('WIRE_KERNEL_FAILED', `the decoder of write requests answered ${result}`);
+        return new TimbalaError('WIRE_KERNEL_FAILED', `the decoder of write requests returned ${result}`);
     }
   }
 }

@@ -67,7 +67,7 @@ export function decodePeerOpening(body: Uint8Array): PeerOpening {
   return decodePeerBody('opening', () => {
     const reader = new ByteReader(body);
     if (reader.string() !== magic)
-      throw new TimbalaError('PEER_FRAME_CORRUPT', 'this is not the opening of a Timbala node');
+      throw new TimbalaError('PEER_FRAME_CORRUPT', 'this is not the handshake of a Timbala node');
     const versionMin = reader.u8();
     const versionMax = reader.u8();
     const connectionClass = reader.u8();

@@ -77,7 +77,7 @@ test('a truncated or damaged answer does not look complete', async () => {
   const bytes = encode([[{ encoding: 1, minTimeMs: 1, maxTimeMs: 2, data: Uint8Array.of(1, 2, 3) }]]);
   await assert.rejects(
     read(bytes.subarray(0, bytes.length - 1), [100]),
-    /WIRE_CORRUPT: the answer ends in the middle of a frame/,
+    /WIRE_CORRUPT: the response ends in the middle of a frame/,
   );
   bytes[bytes.length - 1] = 9;
   await assert.rejects(read(bytes, [100]), /WIRE_CORRUPT: the checksum of a frame is wrong/);

@@ -112,7 +112,7 @@ export async function* readChunkFrames(body: AsyncIterable<Uint8Array>): AsyncGe
     }
   }
   if (end > start)
-    throw corrupt(`the answer ends in the middle of a frame, ${end - start} bytes behind the last whole one`);
+    throw corrupt(`the response ends in the middle of a frame, ${end - start} bytes behind the last whole one`);
 }
 
 /** Undefined if the frame has not arrived completely. */

@@ -31,7 +31,7 @@ test("an empty store gets limits that hide nothing, also in a second run, and no
   const { restore } = await saved(t, 3, 1);
   const node = await start(t);
   const part = await run(`${restore} --start=${Math.floor(Date.now() / 1000) - 2 * 86_400}`, node);
-  assert.match(part, /Left out the setting limits: a restore with selectors or times/);
+  assert.match(part, /Left out the setting limits: a restore with selectors or a time range/);
   assert.equal(await run('config list', node), 'There are no stored settings.\n');
   assert.match(await run(restore, node), /Stored the limits[^]*Stored 2 settings[^\n]*\n$/);
   assert.doesNotMatch(await run(restore, node), /setting|limits/);

@@ -58,7 +58,7 @@ suite('a member that is restarted with other keys', { skip }, () => {
     removeDirectory(directory);
   });
 
-  const cutOff = /other members are up, but none has answered/;
+  const cutOff = /other members are up, but none has responded/;
   const mistakes = [
     ['a certificate without its name', tls('nameless'), /its certificate.* is not for the host in its name/],
     ['a certificate of another authority', tls('foreign'), cutOff],
@@ -94,7 +94,7 @@ suite('a member that is restarted with other keys', { skip }, () => {
     await cluster.kill();
     await restart(key(), ...tls('right'));
     await node.ready();
-    await says(node, /nothing listens at its address.*Remove it only if the others will not come back/);
+    await says(node, /nothing listens at its address.*Remove it only if the other missing nodes will not come back/);
     await healthy.spawn();
     await Promise.all([healthy.ready(), node.ready()]);
     await says(node, /nothing listens at its address.*add another node, and then remove this one/);

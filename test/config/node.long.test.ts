@@ -80,7 +80,7 @@ test('a refused file changes nothing, and the check, the reload and the start na
   const server = { endpoint: 'http://127.0.0.1:1' };
   const mistakes = [
     ['bad.yml', {}, /bad\.yml, line \d+: group "g"/, 'stops'],
-    ['other.yml', { url: 'metrics/old', ...server }, /is a folder on this machine.*s3:\/\/BUCKET/, 'stops'],
+    ['other.yml', { url: 'metrics/old', ...server }, /is a directory on this machine.*s3:\/\/BUCKET/, 'stops'],
     [
       'other.yml',
       { url: 's3://b', ...server, credentials_file: 'keys' },
@@ -109,18 +109,18 @@ test('a refused file changes nothing, and the check, the reload and the start na
 test("a bucket's settings beside a folder that is in use are only a warning", async (t) => {
   scratch.write('used/old/object', '');
   const path = scratch.write('used/c.yml', { timbala: { bucket: { url: 'old', region: 'eu-west-1' } } });
-  assert.match(await run(`config check ${path}`), /A setting has no effect: .*is a folder on this machine[^]*\.\n$/);
-  assert.match(await problemsAt(await start(t, { 'config-file': path })), /no effect: .*is a folder/);
+  assert.match(await run(`config check ${path}`), /A setting has no effect: .*is a directory on this machine[^]*\.\n$/);
+  assert.match(await problemsAt(await start(t, { 'config-file': path })), /no effect: .*is a directory/);
 });
 
 test("commands refuse a bucket's options beside a new folder, but not its variables", async (t) => {
   const { url } = await start(t);
   const words = ['backup', `--to=${join(scratch.directory, 'saved')}`, `--http-addr=${url}`];
   const option = '--s3-endpoint=http://127.0.0.1:1';
-  assert.match(await timbala([...words, option], 1), /^COMMAND_INVALID: .*saved is a folder on this machine/);
+  assert.match(await timbala([...words, option], 1), /^COMMAND_INVALID: .*saved is a directory on this machine/);
   assert.equal(existsSync(join(scratch.directory, 'saved')), false);
   assert.doesNotMatch(await timbala(words, 0, { AWS_REGION: 'eu-west-1' }), /no effect/);
-  assert.match(await timbala([...words, option]), /the options --s3-… have no effect/);
+  assert.match(await timbala([...words, option]), /the --s3-… flags have no effect/);
 });
 
 test('a reload needs the role admin, and reads the web configuration even if the other file has a mistake', async (t) => {

@@ -125,7 +125,7 @@ test(`a cluster answers as one node does (seed ${seed})`, async (t) => {
   await b.kill();
   const range = { time: `${dataEndMs / 1000}`, query: 'count(requests_total)' };
   const answer = await post(c.url, 'query', range);
-  assert.match(answer, /^200 .*"warnings":\["no answer from/);
+  assert.match(answer, /^200 .*"warnings":\["no response from/);
   const strict = await post(c.url, 'query', { ...range, partial_response: 'false' });
   assert.match(strict, /^503 .*READ_INCOMPLETE/);
 });

@@ -48,7 +48,7 @@ test('it reads series that were written plainly, and histograms with scattered b
     const world = await worlds.openWorld(new SimDisk(), { log: logInto(lines), limits: { lanesCount: 1 } });
     await hold(world, samples);
     finish.mock.restore();
-    assert.equal(/plainly/.test(lines.join()), failuresCount > 0);
+    assert.equal(/simpler encoding/.test(lines.join()), failuresCount > 0);
     assert.deepEqual(await old.readAll(await old.openWorld(world.disk.afterCrash(undefined))), modelOf(samples));
   }
 });

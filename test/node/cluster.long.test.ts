@@ -104,7 +104,7 @@ test('every node shows all members, and the failure that the cluster can survive
   await until(async () => (await told()).tolerance?.level === 'full', 'nobody holds anything alone');
   await until(async () => (await told()).members.every(({ report }) => report?.vitals?.diskFreeBytes), 'all report');
   const { tolerance, events, members } = await told();
-  assert.equal(tolerance?.text, 'Any one node may fail.');
+  assert.equal(tolerance?.text, 'The cluster survives the loss of one node.');
   assert.deepEqual(
     events?.filter(({ level }) => level !== 'info'),
     [],
@@ -142,7 +142,7 @@ test('writes continue while one node is down, and it returns with its name and s
   }
   await until(async () => (await status(cluster.at(0))).tolerance?.level === 'none', 'the failure is told');
   const { tolerance, events, members } = await status(cluster.at(0));
-  assert.equal(tolerance?.text, `No other node may fail: ${name} does not respond.`);
+  assert.equal(tolerance?.text, `The cluster cannot lose another node: ${name} does not respond.`);
   assert.deepEqual([events?.[0]?.node, events?.[0]?.level], [name, 'warning']);
   assert.match(events?.[0]?.risk ?? '', /^Nothing is lost.*If one more node fails, writes are refused/);
   assert.deepEqual(

@@ -19,7 +19,7 @@ test('if the neighbour uses the port, the error says that each node needs two', 
       [port - 1, port],
     ] as const) {
       const message = new RegExp(
-        `^NETWORK_BIND_FAILED: .*takes port ${neighbour} for gossip and the one above, ${above},`,
+        `^NETWORK_BIND_FAILED: .*uses port ${neighbour} for gossip and the next port, ${above},`,
       );
       await assert.rejects(start(neighbour), { code: 'NETWORK_BIND_FAILED', message });
     }

@@ -264,7 +264,7 @@ test('answers name the variable too, and backups tell what a shortened retention
   has(await answerToChange(node, 'limits', 'retention: [{keep: 1y}]'), note);
   has(await answerToNew(node, 'm', { origin: 'http://other' }), 'variable TIMBALA_HTTP_CORS_ORIGIN');
   has(await (await fetch(`${node.url}/metrics`)).text(), '\ntimbala_retention_shortened 1');
-  has(await backUp(node), `Backup ${wholeName} has them. If that is a mistake`);
+  has(await backUp(node), `Backup ${wholeName} has them. If that is not intended`);
   assert.doesNotMatch(await backUp(node), /lacks/);
   await node.stop();
 

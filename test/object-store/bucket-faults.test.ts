@@ -92,8 +92,8 @@ test('what may pass is tried again, with a checksum of the body under the signat
 test('a refusal names the object and the remedy, and no key', async () => {
   const echo = `<Message>${Object.values(variables).join(' ')}</Message>`;
   const cases: [RequestListener, RegExp, number][] = [
-    [refusal(403, 'InvalidAccessKeyId', echo), /^OBJECTS_DENIED: .*check the keys from the environment$/, 1],
-    [refusal(400, 'ExpiredToken'), /^OBJECTS_DENIED: .*check the keys/, 3],
+    [refusal(403, 'InvalidAccessKeyId', echo), /^OBJECTS_DENIED: .*check the credentials from the environment$/, 1],
+    [refusal(400, 'ExpiredToken'), /^OBJECTS_DENIED: .*check the credentials/, 3],
     [refusal(403, 'AccessDenied'), /^OBJECTS_DENIED: .*s3:PutObject.*lock .* refuses to replace/, 1],
     [refusal(409, 'ObjectLockedByBucketPolicy'), /^OBJECTS_DENIED: .*until the lock ends/, 1],
     [refusal(403, 'RequestTimeTooSkewed'), /^OBJECTS_DENIED: .*set the clock/, 1],
@@ -103,8 +103,8 @@ test('a refusal names the object and the remedy, and no key', async () => {
     [refusal(400, 'AuthorizationHeaderMalformed', '<Region>eu-west-1</Region>'), /set the region to eu-west-1/, 1],
     [answer(307, '', { location: '/elsewhere' }), /^OBJECTS_FAILED: .*redirects are not followed/, 1],
     [answer(500), /^OBJECTS_FAILED: .*status 500, after 3 attempts; check the state/, 3],
-    [answer(404, '<html>'), /^OBJECTS_FAILED: .*is the S3 interface/, 1],
-    [answer(200, '<html>'), /^OBJECTS_FAILED: .*is the S3 interface/, 3],
+    [answer(404, '<html>'), /^OBJECTS_FAILED: .*is the server's S3 API/, 1],
+    [answer(200, '<html>'), /^OBJECTS_FAILED: .*is the server's S3 API/, 3],
   ];
   for (const [listener, expected, attemptsCount] of cases) {
     const server = await serve(listener);
@@ -147,7 +147,7 @@ test('a large body waits for a refusal, but not for ever for "100 Continue"', as
 test('half an answer is never taken for the whole', async () => {
   assert.equal(await textAt(await open(await serve(half, object('half'))), 'key'), 'half');
   const cases: [RequestListener, RegExp][] = [
-    [half, /in the middle of the answer/],
+    [half, /in the middle of the response/],
     [(_, response) => response.writeHead(200, { etag: '"1"' }).write('ha', () => response.destroy()), /in the middle/],
     [({ socket }) => socket.end('HTTP/1.1 200 OK\r\nETag: "1"\r\n\r\nha'), /has no length/],
     [answer(206, 'ha', { 'content-range': 'bytes 1-2/9' }), /another range/],
@@ -168,7 +168,7 @@ test('a server that is away, stands still or trickles does not hold a request fo
   const away = await open({ endpoint: `http://127.0.0.1:${await freePort()}` });
   await assert.rejects(away.get('key'), /OBJECTS_FAILED: .*ECONNREFUSED.*3 attempts; check the endpoint/);
   for (const stall of [() => undefined, (_, response) => response.write('a')] satisfies RequestListener[]) {
-    await assert.rejects((await open(await serve(stall), { idleMs: 50 })).get('key'), /no answer for 0.05 s/);
+    await assert.rejects((await open(await serve(stall), { idleMs: 50 })).get('key'), /no response for 0.05 s/);
   }
   const trickling = await serve((_, response) => {
     const timer = setInterval(() => response.write('a'), 5);

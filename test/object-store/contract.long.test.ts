@@ -166,7 +166,7 @@ test('a real server refuses wrong keys, and the error does not show them', { ski
     for (const operate of [...operationsOn(objects), () => objects.put('key', new Uint8Array(32 * mib))]) {
       await assert.rejects(
         operate,
-        /OBJECTS_DENIED: (?!.*mistaken).*s3:\/\/metrics\/denied\/.*check the keys from the environment/,
+        /OBJECTS_DENIED: (?!.*mistaken).*s3:\/\/metrics\/denied\/.*check the credentials from the environment/,
       );
     }
   }

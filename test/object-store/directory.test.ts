@@ -67,9 +67,12 @@ test('a file or a folder in the way is named, and stays', async () => {
   const url = newPath();
   const objects = await openObjectStore({ url }, 'write');
   await objects.put('a/file', bytesOf('kept'));
-  await assert.rejects(objects.put('a/file/b', bytesOf('')), /OBJECTS_FAILED: .*a\/file\/b.*a file is where a folder/);
-  await assert.rejects(objects.put('a', bytesOf('')), /OBJECTS_FAILED: .*a folder is where the file/);
-  await assert.rejects(openObjectStore({ url: `${url}/a/file` }, 'write'), /a file is where a folder/);
+  await assert.rejects(
+    objects.put('a/file/b', bytesOf('')),
+    /OBJECTS_FAILED: .*a\/file\/b.*a file is in the place of a directory/,
+  );
+  await assert.rejects(objects.put('a', bytesOf('')), /OBJECTS_FAILED: .*a directory is in the place of the file/);
+  await assert.rejects(openObjectStore({ url: `${url}/a/file` }, 'write'), /a file is in the place of a directory/);
   await assert.rejects(openObjectStore({ url: `${url}/a/file` }, 'read'), /OBJECTS_MISSING: .*is a file/);
   assert.deepEqual([readdirSync(url), await textAt(objects, 'a/file')], [['a'], 'kept']);
 });
@@ -120,7 +123,7 @@ test('a missing permission passes neither for a missing object nor for an empty 
     await objects.list('a/').next().catch(show);
     await objects.remove('a/key').catch(show);`);
   chmodSync(url, 0o755);
-  assert.match(printed, /^(OBJECTS_DENIED: .*give the user of this process the right.*\n){4}$/);
+  assert.match(printed, /^(OBJECTS_DENIED: .*give the user of this process permission.*\n){4}$/);
 });
 
 const unshare = ['unshare', '--map-root-user', '--mount'] as const;
@@ -147,10 +150,7 @@ test('nothing is written below a mount point, until its file system is back', { 
     await put('third');
     console.log(...(await import('node:fs')).readdirSync('${url}/folder'));`;
   const printed = await runProgram(program, {}, unshare);
-  assert.match(
-    printed,
-    /^(OBJECTS_MISSING: .* is no longer on the file system .*mount that again.*\n){2}first third\n$/,
-  );
+  assert.match(printed, /^(OBJECTS_MISSING: .* is no longer on the file system .*mount it again.*\n){2}first third\n$/);
   assert.deepEqual(readdirSync(url), []);
 });
 

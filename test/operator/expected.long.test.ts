@@ -15,7 +15,7 @@ import { mountConfig, mountVolume, sharedOperator, withoutRecording, withPlaceho
 
 const skip = withoutRecording || (!findProgram('promtool') && 'SKIPPED, NOT PROVED: promtool is not on the PATH');
 const lacked =
-  /(\w+)_sd_configs: this discovery is not supported|(sigv4) is unknown|(dns)_sd_configs.0.type| \/(?!etc\/prometheus)\S+ is (forbidden)/;
+  /(\w+)_sd_configs: this service discovery is not|(sigv4) is unknown|(dns)_sd_configs.0.type| \/(?!etc\/prometheus)\S+ is (forbidden)/;
 
 test('every file that promtool accepts loads, and each job that is left out is named', { skip }, async (t) => {
   const [all, folder] = [scratchFolder(), scratchFolder()];

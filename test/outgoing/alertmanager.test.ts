@@ -67,7 +67,7 @@ test('keys that contradict each other or are unfit are refused, without their se
     [{ proxy_url: 'http://p', proxy_from_environment: true }, /only one of/],
     [{ no_proxy: 'a', proxy_from_environment: true }, /needs proxy_url/],
     [{ proxy_connect_header: { a: ['HIDDEN'] } }, /needs proxy_url or proxy_from_environment/],
-    [{ proxy_url: 'http://p', proxy_connect_header: { a: ['HIDDEN\n'] } }, /no header can carry/],
+    [{ proxy_url: 'http://p', proxy_connect_header: { a: ['HIDDEN\n'] } }, /invalid in an HTTP header/],
     [{ proxy_url: 'http://p', proxy_connect_header: { a: 'HIDDEN' } }, /expected a list/],
     [{ proxy_url: 'socks5://me:HIDDEN@p' }, /is not of the form/],
     [{ tls_config: { ca_file: pathOf('empty') } }, /empty is empty/],

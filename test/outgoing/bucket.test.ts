@@ -36,7 +36,7 @@ suite('with TLS', { skip }, () => {
 
   test('the certificate of the client is shown, and a renewed one at once', async () => {
     const { url } = await startServer(demandingTls());
-    await assert.rejects(read(url, { caFile }), /refused TLS .*a certificate of the client/);
+    await assert.rejects(read(url, { caFile }), /refused TLS .*a client certificate/);
     const renewed = { certFile: pathOf('renewed.crt'), keyFile: pathOf('renewed.key') };
     const renew = (side: 'ours' | 'theirs'): void => {
       copyFileSync(filesOf(side).cert_file, renewed.certFile);
@@ -119,16 +119,20 @@ suite('with TLS', { skip }, () => {
 test('a failure names the proxy, and never its password', async () => {
   const refusing = async (refusal: number | 'silent'): Promise<string> => (await startProxy({ refusal })).urlWithLogIn;
   const cases: [scheme: string, proxy: string, RegExp][] = [
-    ['https', await refusing(407), /through the proxy http:\/\/127.*answers 407 [\w ]+; check NAME:PASSWORD@/],
+    ['https', await refusing(407), /through the proxy http:\/\/127.*responded with 407 [\w ]+; check NAME:PASSWORD@/],
     ['http', await refusing(407), /through the proxy http:\/\/127.*status 407; check NAME:PASSWORD@/],
-    ['https', await refusing(403), /answers 403 Forbidden; check that the proxy allows .*add outside.test to NO_PROXY/],
-    ['https', await refusing(502), /answers 502 Bad Gateway, after 2 attempts/],
+    [
+      'https',
+      await refusing(403),
+      /responded with 403 Forbidden; check that the proxy allows .*add outside.test to NO_PROXY/,
+    ],
+    ['https', await refusing(502), /responded with 502 Bad Gateway, after 2 attempts/],
     ['https', `me:HIDDEN@${await freeAddress()}`, /through the proxy http:\/\/127.*ECONNREFUSED/],
     ['https', 'socks5://me:HIDDEN@proxy.test', /OBJECTS_INVALID: HTTPS_PROXY is not of the form/],
-    ['https', await refusing('silent'), /through the proxy .*no answer for 0.05 s/],
+    ['https', await refusing('silent'), /through the proxy .*no response for 0.05 s/],
   ];
   for (const [scheme, proxy, expected] of cases) {
-    const idleMs = expected.source.includes('no answer') ? 50 : undefined;
+    const idleMs = expected.source.includes('no response') ? 50 : undefined;
     await assert.rejects(
       read(`${scheme}://outside.test`, {}, { HTTP_PROXY: proxy, HTTPS_PROXY: proxy }, idleMs),
       (error: Error) => {
@@ -172,7 +176,10 @@ test('an endpoint with the name of the bucket is named as the mistake, and gets 
     [...inPath.requests, ...inHost.requests].filter(({ method }) => method !== 'GET'),
     [],
   );
-  await assert.rejects(keysOf(await open(`${inPath.url}/other`)), /OBJECTS_INVALID: .*leave out buckets and folders/);
+  await assert.rejects(
+    keysOf(await open(`${inPath.url}/other`)),
+    /OBJECTS_INVALID: .*leave out buckets and directories/,
+  );
   // Somebody has made the folder that seemed to be missing.
   await assert.rejects(
     keysOf(await open(`${(await startServer()).url}/metrics`)),

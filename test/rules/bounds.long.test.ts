@@ -65,7 +65,7 @@ test('large results, reports, groups and backfills, and invalid alerts, stay wit
   assert.doesNotMatch((await search.get('alerts')).text, /Wordy/);
   assert.match((await new Client(launch.url, 'operator').get('status/node')).text, /secret\.name/);
   const { text } = await new Client(launch.url, 'unbound').get('status/node');
-  assert(text.includes('it answers 400') && !text.includes('secret'));
+  assert(text.includes('it responds with 400') && !text.includes('secret'));
 
   const many = Array.from({ length: 500 }, (_, n) => ({ record: `r${n}`, expr: 'up' }));
   const multiplied = { name: 'm', labels: { text: 'x'.repeat(50_000) }, rules: many };

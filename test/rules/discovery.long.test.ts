@@ -44,7 +44,7 @@ test(
     const textOf = async (path: string): Promise<string> => (await fetch(`${url}/api/v1/${path}`)).text();
     await until(async () => (await textOf('alerts')).includes('firing'), 'the alert fires');
     const problems = async (): Promise<string> => JSON.stringify(JSON.parse(await textOf('status/node')).data.problems);
-    assert.match(await problems(), /leads to no Alertmanager yet, so its alerts wait/);
+    assert.match(await problems(), /has found no Alertmanager yet, so its alerts are waiting/);
 
     await addPod(api, 'alertmanager-a', 'alertmanager', first.address);
     await until(() => first.notified.length > 0, 'the first Alertmanager notifies');

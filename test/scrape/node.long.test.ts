@@ -123,15 +123,15 @@ test('hostile targets fail with a reason, within the memory of the node, and the
   await outcomesAre(node.url, {
     good: /^up$/,
     endless: /body_size_limit|raise --memory/,
-    slow: /no whole answer within the scrape_timeout of 4s/,
+    slow: /no complete response within the scrape_timeout of 4s/,
     bomb: /body_size_limit|raise --memory/,
     millions: /more than 1000000 samples|raise --memory/,
     many: /raise --memory/,
     malformed: /line 2: <html> is not a series/,
     unpacked: /not gzip/,
-    cut: /broke off/,
+    cut: /was cut off/,
     circle: /more than 10 times/,
-    upgrade: /closed without an answer|hang up|status 101/,
+    upgrade: /closed without a response|hang up|status 101/,
     closed: /ECONNREFUSED/,
   });
   await valuesAre(node.url, 'count_over_time(good[1h]) >= bool 4', [1]);

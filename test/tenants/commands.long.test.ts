@@ -49,7 +49,7 @@ test('commands act for one tenant, and release 0.2.0 refuses a directory with te
     [['import', other, '--tenant=shop'], 'operator', /TENANT_REFUSED: .* has no tenant; nothing was done/],
     [['import', other, '--tenant=shop'], 'search', /TENANT_REFUSED: .* has the tenants search/],
     [['import', other], 'both', /TENANT_NEEDED/],
-    [['rules', 'sync', rules], 'root', /--tenant is missing/],
+    [['rules', 'sync', rules], 'root', /--tenant is required/],
     [['export', '--format=jsonl', '--tenant=a b'], 'root', /expected 1 to 64 letters/],
   ];
   const statusOf = (expected: RegExp): number => (expected.source.startsWith('expected') ? 2 : 1);

@@ -3,7 +3,7 @@
 {{- $replicas := int .Values.replicas }}
 {{- $zonesCount := len .Values.zones }}
 {{- if eq $replicas 2 }}
-  {{- fail "replicas: with two nodes, writes stop while one is down. Use 1, or 3 and more" }}
+  {{- fail "replicas: with two nodes, writes stop while one is down. Use 1, or at least 3" }}
 {{- end }}
 {{- if has $zonesCount (list 1 2) }}
   {{- fail "zones: the three copies of a sample need three zones. Name three or more, or none" }}
@@ -47,16 +47,16 @@
     {{- fail "security: TLS between nodes needs certFile, keyFile and caFile. Set all three" }}
   {{- end }}
   {{- if and (or .webConfigFile .gossipKeyFile .certFile) (not $.Values.secrets) }}
-    {{- fail "secrets: the files of security come from Secrets. Name them" }}
+    {{- fail "secrets: the files named in security come from Secrets. List those Secrets here" }}
   {{- end }}
   {{- if and .https (not .webConfigFile) }}
-    {{- fail "security.https: it is tls_server_config that turns on HTTPS. Name its file in security.webConfigFile" }}
+    {{- fail "security.https: HTTPS is enabled by tls_server_config in the web configuration file. Name that file in security.webConfigFile" }}
   {{- end }}
   {{- if and .clientCertificates (not (and .https .certFile)) }}
-    {{- fail "security.clientCertificates: probes show the certificate of the node. Set security.https and security.certFile" }}
+    {{- fail "security.clientCertificates: the probes use the node's certificate as their client certificate. Set security.https and security.certFile" }}
   {{- end }}
   {{- if and $.Values.ingress.host (not (or .webConfigFile $.Values.ingress.hasLogIn)) }}
-    {{- fail "ingress: anyone could read, write and delete. Set security.webConfigFile and security.gossipKeyFile, or ingress.hasLogIn if the proxy has a log-in" }}
+    {{- fail "ingress: anyone could read, write and delete. Set security.webConfigFile and security.gossipKeyFile, or ingress.hasLogIn if the proxy authenticates users" }}
   {{- end }}
   {{- $service := $.Values.service | default dict }}
   {{- if and (eq ($service.type | toString) "LoadBalancer") (not (or .webConfigFile $service.loadBalancerSourceRanges)) }}
@@ -65,11 +65,11 @@
 {{- end }}
 {{- /* A running cluster can't get the key without an outage, so an upgrade only warns. */}}
 {{- if and .Release.IsInstall .Values.ingress.host (not .Values.ingress.hasLogIn) (include "timbala.lacksSessionKey" .) }}
-  {{- fail "ingress: no browser could log in, because without a common key each pod accepts only its own log-ins. Set security.gossipKeyFile, or ingress.isSticky if the proxy keeps each browser at one pod or only programs use it" }}
+  {{- fail "ingress: no browser could log in, because without a common key each pod accepts only its own logins. Set security.gossipKeyFile, or ingress.isSticky if the proxy has sticky sessions or only programs use it" }}
 {{- end }}
 {{- with .Values.serviceAccount }}
   {{- if and .annotations (not .create) }}
-    {{- fail "serviceAccount.annotations: the chart makes no account that could have them. Set serviceAccount.create" }}
+    {{- fail "serviceAccount.annotations: they apply only to a service account that the chart creates. Set serviceAccount.create" }}
   {{- end }}
 {{- end }}
 
@@ -78,14 +78,14 @@
   {{- fail "scrape: there is no job. Add scrape_configs to config" }}
 {{- end }}
 {{- if and (include "timbala.hasRole" .) (not (include "timbala.plainFields" . | fromJson).serviceAccountName) }}
-  {{- fail (printf "%s.clusterRole: all pods of the namespace would get the role. Set serviceAccount.create, or turn it off if nothing asks Kubernetes" (ternary "alerting" "scrape" (empty (include "timbala.hasScrapeRole" .)))) }}
+  {{- fail (printf "%s.clusterRole: all pods of the namespace would get the role. Set serviceAccount.create, or turn it off if you use no Kubernetes service discovery" (ternary "alerting" "scrape" (empty (include "timbala.hasScrapeRole" .)))) }}
 {{- end }}
 {{- if and .Values.ruleFiles (not (toJson .Values.config | contains "rule_files")) }}
   {{- fail "ruleFiles: no node would read them. Add `rule_files: [/etc/timbala-rules/*]` to config" }}
 {{- end }}
 {{- range $option, $_ := .Values.options }}
   {{- if regexMatch "^(peers|scrape|zone|retention|data-directory|http-bind-addr|(web-)?config-file|gossip-.*|peer-tls-.*)$" $option }}
-    {{- fail (printf "options.%s: the chart sets this option from its other values. Remove it" $option) }}
+    {{- fail (printf "options.%s: the chart sets this flag from its other values. Remove it" $option) }}
   {{- end }}
 {{- end }}
 {{- range $label, $_ := (include "timbala.plainFields" . | fromJson).labels }}

@@ -8,7 +8,7 @@
   {{- if or (gt (len $going) 1) (and $going (not $staysCount)) }}
 
 WARNING: this upgrade removes {{ join ", " $going }} at once. Unless each of them was decommissioned and had the state "left",
-samples are missing now. In that case run `helm rollback {{ $.Release.Name }} -n {{ $.Release.Namespace }}`, and delete no claim: the volumes still have them.
+samples are missing now. In that case run `helm rollback {{ $.Release.Name }} -n {{ $.Release.Namespace }}`, and do not delete their claims: the volumes still have them.
   {{- end }}
 {{- end }}
 
@@ -28,7 +28,7 @@ Install this chart in the namespace of the Prometheus object. `kubectl get prome
 
 {{- if include "timbala.lacksSessionKey" . }}
 
-WARNING: without security.gossipKeyFile, each pod accepts only its own log-ins, so the web interface fails through the Service or an Ingress.
+WARNING: without security.gossipKeyFile, each pod accepts only its own logins, so the web interface fails through the Service or an Ingress.
 Programs are not affected. To add the key to a running cluster, all pods must restart together: see docs/operating/kubernetes.md.
 {{- end }}
 {{- end }}

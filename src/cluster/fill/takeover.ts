@@ -126,7 +126,7 @@ export class Takeover {
     const { state, exchange, timing } = this.#context;
     const differing = new Set(all.map(({ partition }) => partition));
     const unanswered = new Set(differing);
-    let failure = 'no member that has their past has answered';
+    let failure = 'no member with their older samples has responded';
     // With an end, the question confirms no mark of the member.
     const range = { windowStartMs: undefined, fromMs: startMs, toMs: endMs, isAudit: false };
     for (const { name, partitions } of senders) {

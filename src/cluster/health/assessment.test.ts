@@ -62,18 +62,26 @@ const away = { presence: 'away', silentMs: 12_000, report: undefined } as const;
 test('the tolerance names what stands against a further failure', () => {
   const cases: [Assessment, level: string, text: RegExp][] = [
     [look(1, {}), 'none', /only one copy/],
-    [look(2, {}), 'limited', /without loss, but writes would have to wait: two nodes are too few/],
-    [look(3, {}), 'full', /^Any one node may fail\.$/],
-    [look(3, { c: away }), 'none', /^No other node may fail: c does not respond\.$/],
-    [look(3, { c: { presence: 'starting' } }), 'none', /c reads the WAL after a start/],
+    [
+      look(2, {}),
+      'limited',
+      /keeps its data if one node fails, but writes would have to wait: a write needs two nodes/,
+    ],
+    [look(3, {}), 'full', /^The cluster survives the loss of one node\.$/],
+    [look(3, { c: away }), 'none', /^The cluster cannot lose another node: c does not respond\.$/],
+    [look(3, { c: { presence: 'starting' } }), 'none', /c is replaying the WAL after a restart/],
     [look(3, { c: { state: 'left', presence: undefined } }), 'limited', /too few/],
-    [look(3, {}, { ...lostStoreOfC, isHealed: true }), 'full', /^Any one node may fail\.$/],
-    [look(3, {}, lostStoreOfC), 'none', /^No node may fail: c is being rebuilt\.$/],
+    [look(3, {}, { ...lostStoreOfC, isHealed: true }), 'full', /^The cluster survives the loss of one node\.$/],
+    [look(3, {}, lostStoreOfC), 'none', /^The cluster cannot lose a node: c is being rebuilt\.$/],
     [look(3, { a: { report: repairing } }, lostStoreOfC), 'none', /c is being rebuilt, about 4 min left\.$/],
-    [look(3, { a: { mayHoldAlone: true } }), 'limited', /^Any one node but a may fail: it has samples/],
+    [
+      look(3, { a: { mayHoldAlone: true } }),
+      'limited',
+      /^The cluster survives the loss of any one node except a, which has samples/,
+    ],
     [look(3, { b: { report: fullDisk } }), 'limited', /writes would have to wait: the disk of b is full/],
-    [look(4, { b: { report: fullDisk } }), 'full', /^Any one node may fail\.$/],
-    [look(6, { a: { zone: 'x' }, b: { zone: 'y' } }), 'full', /A whole zone may be down, too/],
+    [look(4, { b: { report: fullDisk } }), 'full', /^The cluster survives the loss of one node\.$/],
+    [look(6, { a: { zone: 'x' }, b: { zone: 'y' } }), 'full', /also survives the loss of a whole zone/],
   ];
   for (const [{ tolerance }, level, text] of cases) {
     assert.match(tolerance.text, text);
@@ -122,10 +130,10 @@ test('an event says what happened, what is at risk, and what is being done', () 
     ],
   );
   assert.match(two[0]?.risk ?? '', /Writes are refused.*Samples may be missing/);
-  assert.match(two[0]?.remedy ?? '', /Remove it only if the others/);
+  assert.match(two[0]?.remedy ?? '', /Remove it only if the other missing nodes/);
   assert.equal(
     look(3, { b: away, c: away }).tolerance.text,
-    'No other node may fail: b and c do not respond. Writes are refused.',
+    'The cluster cannot lose another node: b and c do not respond. Writes are refused.',
   );
 
   const sole = look(4, { a: { ...away, mayHoldAlone: true } }).events;
@@ -137,7 +145,7 @@ test('a node that is no member any more says when it may be stopped', () => {
   assert.match(farewellEvent('left', 0)?.remedy ?? '', /^Stop it, and delete/);
   assert.match(farewellEvent('removed', 5)?.doing ?? '', /5 partitions are left/);
   assert.match(farewellEvent('removed', 5)?.remedy ?? '', /^Then stop it/);
-  assert.match(farewellEvent(undefined, 0)?.what ?? '', /lost its name to another one/);
+  assert.match(farewellEvent(undefined, 0)?.what ?? '', /replaced by another one with the same node name/);
 });
 
 test('progress and time left are those of the nodes that copy, and no time is told where one of them has none', () => {
@@ -164,8 +172,8 @@ test('while pieces fill a node, they and not the marks give the progress and the
   assert.deepEqual(
     events.map(({ what, progress, leftMs }) => [what, progress, leftMs]),
     [
-      ['c lost its data directory, or was set back to a copy.', 0.25, 7_200_000],
-      ['c gets its copies of older samples, the newest first.', 0.25, 7_200_000],
+      ['c lost its data directory, or was rolled back to a copy.', 0.25, 7_200_000],
+      ['c is receiving its copies of older samples, the newest first.', 0.25, 7_200_000],
     ],
   );
   assert.match(tolerance.text, /c is being rebuilt, about 2 h left/);
@@ -180,7 +188,7 @@ test('three nodes give no all-clear while one is filled, even if its lost store 
   });
   assert.deepEqual(tolerance, {
     level: 'limited',
-    text: 'Stop no node yet: the copies on c are not complete, about 2 h left.',
+    text: 'Do not stop a node yet: the copies on c are not complete, about 2 h left.',
   });
   // The former owners keep their copies until a fourth node has confirmed them.
   assert.equal(look(4, filling).tolerance.level, 'full');
@@ -205,6 +213,6 @@ test('removal is advised only for the one member that is missing, and only if it
   assert.match(advice(3, { b: down }).join(), /add another node, and then remove this one/);
   assert.deepEqual(advice(4, { b: down, c: down }), []);
   const [blocked] = look(4, { b: { ...down, seemsUp: true } }).events;
-  assert.match(`${blocked?.what} ${blocked?.remedy}`, /Nothing answers at its address.*through the firewall/);
+  assert.match(`${blocked?.what} ${blocked?.remedy}`, /Nothing responds at its address.*through the firewall/);
   assert.equal(blocked?.advisesRemoval, undefined);
 });

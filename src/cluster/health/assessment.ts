@@ -65,7 +65,7 @@ export interface Assessment {
   readonly events: readonly ClusterEvent[];
 }
 
-export const onlyCopyText = 'No node may fail: there is only one copy of each sample.';
+export const onlyCopyText = 'The cluster cannot lose a node: there is only one copy of each sample.';
 export const aloneText = 'This node works alone.';
 /** This many zones allow each copy to be in another one. */
 const zonesMin = 3;
@@ -169,7 +169,7 @@ class Situation {
     const reasons = [
       ...(away.length > 0 ? [`${listed(away)} ${away.length > 1 ? 'do' : 'does'} not respond`] : []),
       ...(starting.length > 0
-        ? [`${listed(starting)} ${starting.length > 1 ? 'read' : 'reads'} the WAL after a start`]
+        ? [`${listed(starting)} ${starting.length > 1 ? 'are' : 'is'} replaying the WAL after a restart`]
         : []),
       ...(behind.length > 0 ? [`${listed(behind)} can't save the cluster state`] : []),
       // A node may have lost several stores.
@@ -180,9 +180,9 @@ class Situation {
       ),
     ];
     if (reasons.length > 0) {
-      const who = this.#missing.length > 0 ? 'No other node' : 'No node';
+      const which = this.#missing.length > 0 ? 'another' : 'a';
       const refused = this.#isRefusing ? ' Writes are refused.' : '';
-      return { level: 'none', text: `${who} may fail: ${reasons.join('; ')}.${refused}` };
+      return { level: 'none', text: `The cluster cannot lose ${which} node: ${reasons.join('; ')}.${refused}` };
     }
     if (this.#actives.length < 2) {
       return { level: 'none', text: onlyCopyText };
@@ -191,32 +191,31 @@ class Situation {
       const names = listed(this.#sole);
       return {
         level: 'limited',
-        text: `Any one node but ${names} may fail: it has samples that no other node has yet.`,
+        text: `The cluster survives the loss of any one node except ${names}, which has samples that no other node has yet.`,
       };
     }
     if (this.#writableCount < 3) {
-      const reason =
-        this.#full.length > 0 ? `the disk of ${listed(this.#full)} is full` : 'two nodes are too few to go on with one';
+      const reason = this.#full.length > 0 ? `the disk of ${listed(this.#full)} is full` : 'a write needs two nodes';
       const writes = this.#isRefusing ? 'writes are refused' : 'writes would have to wait';
       return {
         level: 'limited',
-        text: `Any one node may fail without loss, but ${writes}: ${reason}.`,
+        text: `The cluster keeps its data if one node fails, but ${writes}: ${reason}.`,
       };
     }
     if (this.#unfilled.length > 0) {
       const left = leftText(this.#progressOf(this.#unfilled).leftMs);
       return {
         level: 'limited',
-        text: `Stop no node yet: the copies on ${listed(this.#unfilled)} are not complete${left}.`,
+        text: `Do not stop a node yet: the copies on ${listed(this.#unfilled)} are not complete${left}.`,
       };
     }
-    return { level: 'full', text: `Any one node may fail.${this.#zonesText()}` };
+    return { level: 'full', text: `The cluster survives the loss of one node.${this.#zonesText()}` };
   }
 
   #zonesText(): string {
     const zones = new Set(this.#actives.map(({ zone }) => zone));
     if (zones.size < zonesMin || zones.size === this.#actives.length) return '';
-    return ' A whole zone may be down, too: writes go on, and queries warn that samples may be missing.';
+    return ' It also survives the loss of a whole zone: writes continue, and queries warn that samples may be missing.';
   }
 
   events(): ClusterEvent[] {
@@ -253,7 +252,7 @@ class Situation {
     const isRefusing = this.#writableCount < 2;
     if (isRefusing || this.#isIncomplete) {
       const writes = 'Writes are refused until another node is back; senders keep them and send them again.';
-      const queries = 'Samples may be missing from the answers to queries, which then carry a warning.';
+      const queries = 'Samples may be missing from query results, which then carry a warning.';
       return { level: 'error', risk: [isRefusing ? writes : [], this.#isIncomplete ? queries : []].flat().join(' ') };
     }
     const next =
@@ -270,7 +269,8 @@ class Situation {
     };
     if (seemsUp) return { ...event, remedy: remedyText(obstacle, address) };
     if (this.#missing.length + this.#lostStores.length > 1) {
-      const lost = 'Remove it only if the others will not come back either: what only these had is then lost.';
+      const lost =
+        'Remove it only if the other missing nodes will not come back either. Samples that only they had are then lost.';
       return { ...event, remedy: `Start it again. ${lost}` };
     }
     const replaced = this.#members.length > replicasCount ? 'remove it' : 'add another node, and then remove this one';
@@ -284,10 +284,10 @@ class Situation {
     return {
       level: this.#isIncomplete ? 'error' : 'warning',
       node,
-      what: isRemoved ? `${node} was removed.` : `${node} lost its data directory, or was set back to a copy.`,
+      what: isRemoved ? `${node} was removed.` : `${node} lost its data directory, or was rolled back to a copy.`,
       risk: 'If another node fails before all copies exist again, samples may be lost.',
       doing: 'The other nodes make new copies of its samples.',
-      remedy: away.length > 0 ? `Start ${listed(away)}: the copies can't be completed before.` : undefined,
+      remedy: away.length > 0 ? `Start ${listed(away)}: the copies can't be completed until then.` : undefined,
       ...this.#progressOf(waitsFor),
     };
   }
@@ -299,7 +299,7 @@ class Situation {
         {
           level: 'info',
           node: name,
-          what: `${name} joins: it waits until two other nodes have it in their list of members.`,
+          what: `${name} is joining, and waits until two other nodes list it as a member.`,
         },
       ];
     }
@@ -309,9 +309,9 @@ class Situation {
         level: 'info',
         node: name,
         what: `${name} leaves the cluster.`,
-        doing: `It sends its samples to the other nodes.${left}`,
+        doing: `It is sending its samples to the other nodes.${left}`,
         remedy:
-          'Stop it when its state is "left", and not before. If this is a mistake, run "timbala cluster recommission" there.',
+          'Stop it when its state is "left", and not before. To cancel this, run "timbala cluster recommission" there.',
         ...this.#progressOf([name]),
       },
     ];
@@ -349,13 +349,14 @@ export function farewellEvent(state: MemberState | undefined, heldCount: number)
     };
   }
   if (state !== undefined && state !== 'removed') return undefined;
-  const why = state === 'removed' ? 'was removed by an operator' : 'lost its name to another one';
+  const why =
+    state === 'removed' ? 'was removed by an operator' : 'was replaced by another one with the same node name';
   return {
     level: 'error',
     what: `The data directory of this node ${why}. The node accepts no writes.`,
     doing:
       heldCount > 0
-        ? `It sends its samples to the other nodes: ${heldCount.toLocaleString('en')} partitions are left.`
+        ? `It is sending its samples to the other nodes: ${heldCount.toLocaleString('en')} partitions are left.`
         : undefined,
     remedy: `${heldCount > 0 ? 'Then stop it' : 'Stop it'}, and delete its data directory.`,
   };
@@ -364,11 +365,14 @@ export function farewellEvent(state: MemberState | undefined, heldCount: number)
 /** For a member that responds, but takes no part. */
 function presentEvent({ name, presence }: MemberHealth): Omit<ClusterEvent, 'level'> {
   if (presence === 'starting')
-    return { what: `${name} reads the WAL after a start.`, doing: 'It then gets what it has missed.' };
+    return {
+      what: `${name} is replaying the WAL after a restart.`,
+      doing: 'It will then receive the samples that it has missed.',
+    };
   return {
-    what: `${name} can't save the cluster state: its disk is full, or fails.`,
+    what: `${name} can't save the cluster state: its disk is full or failing.`,
     doing: 'Until it can, it exchanges nothing with the other nodes, and is not ready.',
-    remedy: 'Free some space on it, or see cluster-state-not-saved in its log. The node then continues by itself.',
+    remedy: 'Free some space on it, or see cluster-state-not-saved in its log. The node then continues automatically.',
   };
 }
 
@@ -377,7 +381,7 @@ function keyEvent({ name, address }: MemberHealth): ClusterEvent {
     level: 'warning',
     node: name,
     what: `${name} responds, but not to gossip. ${causeText({ kind: 'key' })}`,
-    risk: 'Alerts report it as dead, and it may not accept the log-ins of other nodes.',
+    risk: 'Alerts report it as dead, and it may not accept logins from other nodes.',
     remedy: remedyText({ kind: 'key' }, address),
   };
 }
@@ -392,7 +396,7 @@ function fillEvent(member: MemberHealth): ClusterEvent[] {
   const done = windowsCount > 0 ? ` It has ${windowsDoneCount} of ${windowsCount} windows.` : '';
   const event = {
     node,
-    what: `${node} gets its copies of older samples, the newest first.`,
+    what: `${node} is receiving its copies of older samples, the newest first.`,
     ...progressOfFills([fill]),
   };
   if (trouble === undefined)
@@ -416,7 +420,7 @@ export function fillLines(members: readonly MemberHealth[]): string[] {
     const windows = fill.windowsCount > 0 ? `${fill.windowsDoneCount} of ${fill.windowsCount} windows, ` : '';
     const done = `${windows}${Math.floor(100 * progress)} %`;
     const trouble = fill.trouble === undefined ? '' : `; the last attempt has failed: ${fill.trouble}`;
-    return `${member.name} gets its copies of older samples: ${done}${leftText(leftMs)}${trouble}`;
+    return `${member.name} is receiving its copies of older samples: ${done}${leftText(leftMs)}${trouble}`;
   });
 }
 
@@ -434,7 +438,7 @@ function fullEvent(node: NodeName, writableCount: number): ClusterEvent {
     node,
     what: `The disk of ${node} is full.`,
     risk: writableCount < 2 ? 'Writes are refused.' : 'It stores nothing new; the other nodes do.',
-    remedy: 'Free some space on it, or lower --retention. The node then continues by itself.',
+    remedy: 'Free some space on it, or lower --retention. The node then continues automatically.',
   };
 }
 

@@ -7,12 +7,12 @@ export const seemsUp = (isAlive: boolean | undefined, obstacle: Obstacle | undef
 
 export function causeText({ kind, detail }: Obstacle): string {
   return {
-    certificate: `The check of certificates fails (${detail}).`,
+    certificate: `Certificate verification fails (${detail}).`,
     handshake: 'It ends each connection at once, which usually means that it refuses the certificate of this node.',
     key: 'Its gossip key seems to differ from that of this node.',
     refused: 'Connections are refused: nothing listens at its address.',
-    silent: 'Nothing answers at its address: the machine is down, stuck or cut off.',
-    unresolved: 'Its name has no address.',
+    silent: 'Nothing responds at its address: the machine is down, stuck or cut off.',
+    unresolved: 'Its host name does not resolve.',
   }[kind];
 }
 
@@ -22,5 +22,5 @@ export function remedyText(obstacle: Obstacle | undefined, address: string): str
     return 'Give all nodes the same --gossip-key-file, and send them SIGHUP or restart them.';
   if (obstacle?.kind === 'certificate' || obstacle?.kind === 'handshake')
     return 'Check --peer-tls-cert and --peer-tls-ca of both nodes, and restart the one that was wrong. All nodes need them, or none.';
-  return `Start it again. If it runs, let this node reach ${address} through the firewall: it has just answered gossip.`;
+  return `Start it again. If it is running, let this node reach ${address} through the firewall: it has just responded to gossip.`;
 }

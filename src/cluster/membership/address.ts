@@ -26,7 +26,10 @@ export function addressText({ host, port }: NetworkAddress): string {
 export function wireAddressOf({ host, port }: NetworkAddress): WireAddress {
   const ip = host.includes(':') ? parseIpv6(host) : parseIpv4(host);
   if (!ip || !(port > 0 && port < 65_536)) {
-    throw new TimbalaError('GOSSIP_ADDRESS', `${addressText({ host, port })} is no IP address and port to advertise`);
+    throw new TimbalaError(
+      'GOSSIP_ADDRESS',
+      `${addressText({ host, port })} is not an IP address and port that can be advertised`,
+    );
   }
   return { ip, port };
 }

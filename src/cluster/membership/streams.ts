@@ -142,10 +142,10 @@ export class GossipStreams {
           fail(errorMessage(error));
         }
       },
-      onEnd: (error) => fail(error?.message ?? 'the stream was closed without an answer'),
+      onEnd: (error) => fail(error?.message ?? 'the stream was closed without a response'),
     });
     const timer = this.#options.ports.clock.setTimer(timeoutMs, () =>
-      fail(`no answer within ${Math.round(timeoutMs)} ms`),
+      fail(`no response within ${Math.round(timeoutMs)} ms`),
     );
     this.#outbound.set(exchange, { stream, timer });
     this.#write(stream, message);

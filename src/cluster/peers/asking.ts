@@ -97,7 +97,7 @@ export class Asking {
     const { traffic, peerName } = this.#options;
     traffic.counters.requestsTimedOut++;
     this.#options.onUnanswered(patienceMs);
-    const text = `${kind} to ${peerName()}: no answer within ${patienceMs} ms`;
+    const text = `${kind} to ${peerName()}: no response within ${patienceMs} ms`;
     this.#withdraw(id, new TimbalaError('PEER_TIMEOUT', text));
   }
 
@@ -153,4 +153,4 @@ export class Asking {
 }
 
 const cancelled = ({ kind }: PeerFrame): TimbalaError =>
-  new TimbalaError('PEER_CANCELLED', `the answer to this ${kind} is no longer needed`);
+  new TimbalaError('PEER_CANCELLED', `the response to this ${kind} is no longer needed`);

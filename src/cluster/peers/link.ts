@@ -69,7 +69,7 @@ export class PeerLink {
     // A `hello` shows whether the peer responds again. A write waits for its quorum anyway, and may need this peer.
     const { node, pulseOf } = this.#options;
     const isPatient = frame.kind === 'hello' || frame.kind === 'write';
-    if (!isPatient && pulseOf(node).isMute) return this.#unreachable('it has left a question unanswered');
+    if (!isPatient && pulseOf(node).isMute) return this.#unreachable('it has not responded to a request');
     if (!connection.isHopeful) return this.#unreachable('gossip finds it dead');
     return connection.request(frame, patienceMs, signal);
   }

@@ -119,7 +119,7 @@ export class PeerConnections implements PeerLinks {
     for (const [node, links] of this.#links) {
       const address = addresses.get(node);
       for (const link of links.values()) {
-        if (address === undefined) link.close('it has another name, or is no member any more');
+        if (address === undefined) link.close('it has another name, or is no longer a member');
         else link.setAddress(address);
       }
       if (address === undefined) this.#links.delete(node);

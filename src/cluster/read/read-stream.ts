@@ -219,7 +219,7 @@ export class ClusterReadStream implements ReadStream {
         this.#forget();
       }
     }
-    throw new TimbalaError('READ_UNSETTLED', `the cluster changed during each of ${attemptsMax} attempts; ask again`);
+    throw new TimbalaError('READ_UNSETTLED', `the cluster changed during each of ${attemptsMax} attempts; try again`);
   }
 
   async #attempt(planned: PlannedRead): Promise<void> {

@@ -233,7 +233,7 @@ export class ClusterReader {
   ): Promise<PlannedRead> {
     const { self, name, isReady, topology, clusterState, decisions } = this.#state;
     if (!isReady || (self?.state !== 'active' && self?.state !== 'leaving')) {
-      throw new TimbalaError('READ_NOT_MEMBER', `${name} is not a member of the cluster now; ask another node`);
+      throw new TimbalaError('READ_NOT_MEMBER', `${name} is not a member of the cluster now; try another node`);
     }
     this.counters.plans++;
     const { heard, warnings: missing, maySpare, surveyNumber, assumed } = await survey();

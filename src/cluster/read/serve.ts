@@ -97,7 +97,7 @@ export class ReadServer {
       if (own.hasMarks(assumed)) return { body: await this.#open(from, read, work, span) };
       throw new TimbalaError(
         'PEER_MARKS_CHANGED',
-        'the repair backlog has changed since the query was planned; ask again',
+        'the repair backlog has changed since the query was planned; try again',
       );
     });
     exchange.answer(readMoreQuestion, async ({ from, body }) => ({ body: await this.#more(from, body) }));
@@ -188,7 +188,7 @@ export class ReadServer {
   async #more(from: NodeName, { read: id, number }: ReadMore): Promise<ReadPiece> {
     const read = this.#find(from, id);
     if (!read || (number !== read.number && number !== read.number + 1)) {
-      throw new TimbalaError('PEER_DROPPED', 'the read was dropped; ask again');
+      throw new TimbalaError('PEER_DROPPED', 'the read was dropped; try again');
     }
     if (number > read.number) {
       read.number = number;

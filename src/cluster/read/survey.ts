@@ -163,12 +163,12 @@ export class Surveyor {
 
   #missing(members: readonly Member[], unheard: ReadonlyMap<NodeName, string>): string[] {
     const { diskTrouble } = this.#state;
-    if (diskTrouble) return [`${diskTrouble}, so it can't ask other nodes; samples may be missing. Ask another node`];
+    if (diskTrouble) return [`${diskTrouble}, so it can't ask other nodes; samples may be missing. Try another node`];
     return members.flatMap(({ name, alone }) => {
       const reason = unheard.get(name);
       if (reason === undefined) return [];
       return [
-        `no answer from ${name} (${alone > 0 ? 'may have the only copy of some samples; ' : ''}${reason}); samples may be missing`,
+        `no response from ${name} (${alone > 0 ? 'may have the only copy of some samples; ' : ''}${reason}); samples may be missing`,
       ];
     });
   }
@@ -229,7 +229,7 @@ export class Surveyor {
     if (isReplaying) throw new TimbalaError('PEER_REPLAYING', `${name} is replaying its WAL`);
     const byStart = byWindow(known);
     const kept = unchanged.map((windowStartMs) => byStart.get(windowStartMs)).filter((layer) => layer !== undefined);
-    if (kept.length < unchanged.length) throw new TimbalaError('PEER_FAILED', `${name} sent an unexpected answer`);
+    if (kept.length < unchanged.length) throw new TimbalaError('PEER_FAILED', `${name} sent an unexpected response`);
     const current = [...kept, ...layers.map(unpackLayer)];
     if (layers.length > 0 || (told && told.emptiedCount !== emptiedCount)) this.#changesCount++;
     const all = this.#withOthers(name, epoch, current, fromMs, toMs);

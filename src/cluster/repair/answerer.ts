@@ -62,7 +62,7 @@ export class RepairAnswerer {
   async #check({ from, store, body }: Asked<CheckBody>): Promise<Finding[]> {
     this.#demandReady();
     const { windowStartMs, fromMs, toMs, digests } = body;
-    if (digests.length > digestsMax) throw new TimbalaError('PEER_FAILED', `${digests.length} digests in one question`);
+    if (digests.length > digestsMax) throw new TimbalaError('PEER_FAILED', `${digests.length} digests in one request`);
     const state = this.#state;
     // Past retention on this node, if not on the other one: no node guarantees these samples.
     if (windowStartMs !== undefined && !state.isCompared(windowStartMs)) return digests.map(() => 'equal');
@@ -128,7 +128,7 @@ export class RepairAnswerer {
   async #compare({ from, body }: Asked<CompareBody>): Promise<(number[] | undefined)[]> {
     this.#demandReady();
     const { asked } = body;
-    if (asked.length > digestsMax) throw new TimbalaError('PEER_FAILED', `${asked.length} ranges in one question`);
+    if (asked.length > digestsMax) throw new TimbalaError('PEER_FAILED', `${asked.length} ranges in one request`);
     const { decisions, topology, dropsCount } = this.#state;
     if (!this.#state.canRead(body.fromMs, body.toMs)) return asked.map(() => undefined);
     const own = await this.#digests(body);
@@ -184,7 +184,7 @@ function* partitionsOf(cells: Float64Array): Generator<number> {
 /** Storage answers by position, and accepts partitions in ascending order only. */
 function ascending(partitions: readonly number[]): Uint32Array {
   const isAscending = partitions.every((partition, index) => index === 0 || partition > (partitions[index - 1] ?? 0));
-  if (!isAscending) throw new TimbalaError('PEER_FAILED', 'partitions of a question are not in ascending order');
+  if (!isAscending) throw new TimbalaError('PEER_FAILED', 'the partitions of a request are not in ascending order');
   return Uint32Array.from(partitions);
 }
 

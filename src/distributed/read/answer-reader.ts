@@ -66,7 +66,7 @@ export class AnswerReader {
 
   #take(count: number): void {
     if (count > 0 && this.#bytes + count > answersBytesMax) {
-      throw new TimbalaError('STORE_BUSY', `running answers already need more than ${answersBytesMax / mib} MiB`);
+      throw new TimbalaError('STORE_BUSY', `running queries already need more than ${answersBytesMax / mib} MiB`);
     }
     this.#bytes += count;
   }

@@ -272,5 +272,5 @@ function readBodies(
 }
 
 export function corrupt(frame: Uint8Array, at: number): TimbalaError {
-  return new TimbalaError('ANSWER_CORRUPT', `another node's answer is corrupt at byte ${at} of ${frame.length}`);
+  return new TimbalaError('ANSWER_CORRUPT', `another node's response is corrupt at byte ${at} of ${frame.length}`);
 }

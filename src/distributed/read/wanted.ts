@@ -73,7 +73,7 @@ export function decodeWanted(bytes: Uint8Array): Wanted {
   if (bytes[0] === kindOfKnown) return decodeKnown(bytes);
   const kind = kinds[bytes[0] ?? kinds.length];
   if (kind === undefined)
-    throw new TimbalaError('WANTED_INVALID', `this version answers no questions of kind ${bytes[0]}`);
+    throw new TimbalaError('WANTED_INVALID', `this version does not support reads of kind ${bytes[0]}`);
   if (kind === 'fragment') return { kind, encoded: bytes };
   return readable(() => {
     const plain = parse(bytes.subarray(1));
@@ -99,7 +99,7 @@ function readable<Result>(read: () => Result): Result {
   try {
     return read();
   } catch (cause) {
-    throw new TimbalaError('WANTED_INVALID', 'what a query wants can not be decoded', { cause });
+    throw new TimbalaError('WANTED_INVALID', 'the read request can not be decoded', { cause });
   }
 }
 

@@ -19,7 +19,7 @@ export class IngesterGate {
       // A payload larger than the limit is accepted if nothing else waits.
       if (this.#waitingBytes > 0 && this.#waitingBytes + length > bytesMax) {
         this.#refusedCount++;
-        const text = `${this.#waitingBytes} bytes of peers wait for the disk; send it again later`;
+        const text = `${this.#waitingBytes} bytes from other nodes are waiting for the disk; retry later`;
         throw new TimbalaError('LANE_BUSY', text);
       }
       this.#waitingBytes += length;

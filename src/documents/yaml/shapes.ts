@@ -16,7 +16,7 @@ export const list = <Item>(item: z.ZodType<Item>): z.ZodType<Item[]> =>
 export const anyText = z.string('expected a text');
 export const filledText = anyText.min(1, 'is empty; fill it in, or remove the line');
 /** For texts that often begin with a brace, such as templates and selectors. YAML takes those for maps. */
-export const quotableText = z.string('expected a text; put it in quotes if it begins with { or [');
+export const quotableText = z.string('expected a string; put it in quotes if it begins with { or [');
 /** Empty if it is not set. */
 export const optionalText = anyText.default('');
 

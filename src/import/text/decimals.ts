@@ -43,7 +43,7 @@ export class DecimalReader {
     this.#found ??= signIn(text);
     if (this.#found === undefined || text.includes(this.#found === 'comma' ? '.' : ',')) {
       throw new TextProblem(
-        `the value ${shortened(text)} is ambiguous; name the sign before decimals: --decimal=point or comma`,
+        `the value ${shortened(text)} is ambiguous; choose the decimal separator: --decimal=point or comma`,
       );
     }
     return this.#found === 'comma' ? text.replace(',', '.') : text;

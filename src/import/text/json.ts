@@ -25,7 +25,7 @@ const samplesPerObjectMax = 32 * 1024 * 1024;
 /** An array of answers has its series at this depth: in the array, an answer, its data, the result. */
 const depthMax = 4;
 
-const expectedForms = 'expected the answer of a query, or objects with "metric" and "values" or "value"';
+const expectedForms = 'expected a query response, or objects with "metric" and "values" or "value"';
 const seriesKeys: ReadonlySet<string> = new Set(['metric', 'values', 'timestamps', 'value', 'histogram', 'histograms']);
 
 /** Throws TextProblem. `source` is then at the line in question. */
@@ -64,7 +64,7 @@ export async function readJson(source: TextSource, samples: SampleSender, readin
 function readRemark(key: string, json: string, source: TextSource): void {
   if (key === 'error' && json !== '""') throw new TextProblem(`the query has failed: ${shortened(json)}`);
   if (key === 'resultType' && (json === '"scalar"' || json === '"string"')) {
-    throw new TextProblem(`the answer of the query is a ${json.slice(1, -1)}, which is no series`);
+    throw new TextProblem(`the query result is a ${json.slice(1, -1)}, not a series`);
   }
   // VictoriaMetrics has a key of its own for this.
   if ((key === 'warnings' && json.includes('"')) || (key === 'isPartial' && json.startsWith('true'))) {

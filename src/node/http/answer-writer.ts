@@ -65,7 +65,7 @@ export class AnswerWriter {
         response.off('close', settle);
         resolve();
       };
-      const stall = (): void => this.cut(response, `the client took nothing for ${stallTimeoutMs / secondMs} s`);
+      const stall = (): void => this.cut(response, `the client read nothing for ${stallTimeoutMs / secondMs} s`);
       // A timer of the socket, which restarts whenever a part of a large write has been sent.
       response.setTimeout(stallTimeoutMs, stall);
       response.on(event, settle);
@@ -81,7 +81,7 @@ export class AnswerWriter {
       if (this.#unreadBytes <= unreadBytesMax || slowest === response) return;
       this.#unreadBytes -= this.#unread.get(slowest) ?? 0;
       this.#unread.delete(slowest);
-      this.cut(slowest, `answers that wait for their clients take more than ${unreadBytesMax / mib} MiB`);
+      this.cut(slowest, `responses waiting for slow clients use more than ${unreadBytesMax / mib} MiB`);
     }
   }
 }

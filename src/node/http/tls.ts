@@ -29,7 +29,7 @@ function contextOptions(tls: HttpTls): ServerOptions {
   try {
     createSecureContext(options);
   } catch (cause) {
-    const what = `the certificate and the key do not fit, or are no PEM: ${errorMessage(cause)}`;
+    const what = `the certificate and the key do not match, or are not in PEM format: ${errorMessage(cause)}`;
     throw new TimbalaError('HTTP_TLS', what, { cause });
   }
   return options;

@@ -133,7 +133,7 @@ export async function addressesOf(name: string, family: Family = 0): Promise<str
     const [ofSystem, ofDns = ofSystem] = errors as [NodeJS.ErrnoException, NodeJS.ErrnoException?];
     const { code, message } = hasCode(ofSystem, 'RPC_CLOSED') ? ofDns : ofSystem;
     const text =
-      code === 'ETIMEDOUT' ? `the look-up of ${name} gets no response; check the name servers` : errorText(message);
+      code === 'ETIMEDOUT' ? `the DNS lookup of ${name} gets no response; check the name servers` : errorText(message);
     throw Object.assign(new Error(text), { code });
   });
 }

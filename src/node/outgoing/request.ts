@@ -37,7 +37,7 @@ export class TunnelRefused extends Error {
   readonly status: number;
 
   constructor(status: number) {
-    super(`the proxy answers ${status} ${STATUS_CODES[status] ?? ''}`.trim());
+    super(`the proxy responded with ${status} ${STATUS_CODES[status] ?? ''}`.trim());
     this.status = status;
   }
 }
@@ -92,7 +92,7 @@ function open({ method, headers, signal, idleMs, isLenient }: RequestHead, optio
     timeout: idleMs,
   } as ConnectionOptions);
   if (isLenient) sent.once('socket', correctNextHead).maxHeadersCount = 0;
-  const giveUp = (): void => void sent.destroy(new Error(`no answer for ${idleMs / secondMs} s`));
+  const giveUp = (): void => void sent.destroy(new Error(`no response for ${idleMs / secondMs} s`));
   if (connection) {
     // Until a request has a socket, Node neither counts its time nor reports that it was destroyed.
     const timer = setTimeout(giveUp, idleMs);

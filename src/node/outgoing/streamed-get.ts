@@ -22,7 +22,9 @@ export const streamedGet: StreamingClient['get'] = (url, options, signal, listen
     };
     const fail = (cause: unknown): void => {
       reportIfBug(cause);
-      const text = received ? `the answer broke off: ${networkReason(cause)}` : explainedFailure(cause, url.protocol);
+      const text = received
+        ? `the response was cut off: ${networkReason(cause)}`
+        : explainedFailure(cause, url.protocol);
       end(new TimbalaError('HTTP_NOT_SENT', `${text}${through(proxy)}`, { cause }));
     };
     const guarded =
@@ -39,7 +41,7 @@ export const streamedGet: StreamingClient['get'] = (url, options, signal, listen
     sent.on('close', () => {
       signal.removeEventListener('abort', abort);
       // Node reports no error for an answer that changes the protocol.
-      if (!received) fail('the connection was closed without an answer');
+      if (!received) fail('the connection was closed without a response');
     });
     sent.on('finish', () => !sent.socket?.destroyed && listener.onSent?.());
     sent.on('error', (error) => {

@@ -17,7 +17,7 @@ export function secureContextOf({
   rejectUnauthorized,
 }: Partial<ClientTls>): SecureContext {
   const { createSecureContext, getCACertificates } = nodeTls();
-  if (cert !== undefined) checkKeyPair({ ca, cert, key }, "the client's certificate and its key", 'HTTP_TLS');
+  if (cert !== undefined) checkKeyPair({ ca, cert, key }, 'the client certificate and its key', 'HTTP_TLS');
   if (rejectUnauthorized === false) return createSecureContext({ ca: [], cert, key, minVersion, maxVersion });
   // `default` has the roots that are built into Node, and NODE_EXTRA_CA_CERTS.
   const trusted = ca === undefined ? new Set([...getCACertificates('default'), ...getCACertificates('system')]) : [ca];
@@ -47,7 +47,7 @@ export function readTlsFiles(
   };
   if (!certFile !== !keyFile) {
     const [given, missing] = certFile ? [`certificate ${certFile}`, 'key'] : [`key ${keyFile}`, 'certificate'];
-    throw new TimbalaError(code, `the client's ${given} needs its ${missing}; name both files, which may be the same`);
+    throw new TimbalaError(code, `the client ${given} needs its ${missing}; name both files, which may be the same`);
   }
   const texts = {
     ca: read(caFile, 'certificate'),

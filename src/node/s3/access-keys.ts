@@ -72,10 +72,11 @@ async function providersOfAws(region: string, routeTo: (url: string) => Promise<
     provide().catch((error: unknown) => {
       throw new TimbalaError(
         'OBJECTS_DENIED',
-        `the providers of AWS have no keys: ${errorText(error)}; give the machine or the pod a role, or name a credentials file`,
+        `the AWS credential chain found no credentials: ${errorText(error)}; give the ` +
+          'machine or the pod an IAM role, or name a credentials file',
       );
     });
-  return { name: 'the providers of AWS', read };
+  return { name: 'the AWS credential chain', read };
 }
 
 /** Reads AWS's INI form, with names in capitals. Lines before the first section belong to every profile. */
@@ -96,10 +97,7 @@ function keysOf(values: AwsVariables, where: string, remedy: string): AccessKeys
     const value = values[name]?.trim() ?? '';
     if (isNeeded && value === '') throw new TimbalaError('OBJECTS_INVALID', `${where} has no ${name}; ${remedy}`);
     if (/^[ -~]*$/.test(value)) return value;
-    throw new TimbalaError(
-      'OBJECTS_INVALID',
-      `${name} in ${where} has a character that no key has; copy the key again`,
-    );
+    throw new TimbalaError('OBJECTS_INVALID', `${name} in ${where} has an invalid character; copy the key again`);
   };
   return {
     accessKeyId: valueOf('AWS_ACCESS_KEY_ID', true),

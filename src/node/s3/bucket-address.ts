@@ -21,7 +21,7 @@ export interface BucketAddress {
   readonly repeatsBucket: boolean;
 }
 
-const whereKeysBelong = 'Keys belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or in a credentials file';
+const whereKeysBelong = 'Credentials belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or in a credentials file';
 
 /** Throws OBJECTS_INVALID. */
 export function bucketAddress(place: ObjectPlace, variables: AwsVariables): BucketAddress {

@@ -49,7 +49,7 @@ export async function exchange(
   const sent = startRequest(new URL(url), { method, headers: allHeaders, idleMs }, route);
   const failed = Promise.withResolvers<never>();
   sent.on('error', failed.reject);
-  const giveUp = (): void => failed.reject(new Error(`the answer was not complete after ${wholeMs / secondMs} s`));
+  const giveUp = (): void => failed.reject(new Error(`the response was not complete after ${wholeMs / secondMs} s`));
   const deadline = setTimeout(giveUp, wholeMs);
   const sendBody = (): void => void (sent.writableEnded || sent.end(body));
   const waiting = asksFirst ? setTimeout(sendBody, continueWaitMs) : undefined;
@@ -72,7 +72,7 @@ async function answerTo(sent: ClientRequest): Promise<BucketAnswer> {
   const [answer] = (await once(sent, 'response')) as [IncomingMessage];
   const { statusCode: status = 0, headers } = answer;
   const body = await bodyOf(answer).catch((cause: unknown) => {
-    throw new Error('the connection ended in the middle of the answer', { cause });
+    throw new Error('the connection ended in the middle of the response', { cause });
   });
   return { status, headers, body };
 }

@@ -15,7 +15,7 @@ export interface BucketFailure {
 }
 
 const errorBytesMax = 16 * kib;
-const notS3 = 'check that the endpoint is the S3 interface of the server, and check any proxy before it';
+const notS3 = "check that the endpoint is the server's S3 API, and check any proxy in front of it";
 /** Of Amazon, MinIO, Ceph and Backblaze. Some come with status 403, like wrong keys. */
 const fullCodes = /Quota|StorageFull|InsufficientCapacity|InsufficientStorage|cap_?exceeded/i;
 const keyCodes = /^(InvalidAccessKeyId|SignatureDoesNotMatch|InvalidToken|ExpiredToken|TokenRefreshRequired)$/;
@@ -65,15 +65,16 @@ export function refusalOf(
     return failure('OBJECTS_FAILED', 'the object is archived: restore it to a storage class that can be read at once');
   }
   // The next attempt reads the keys again, and an expired token may have been replaced by then.
-  if (keyCodes.test(name)) return failure('OBJECTS_DENIED', `check the keys from ${keysName}`, name === 'ExpiredToken');
+  if (keyCodes.test(name))
+    return failure('OBJECTS_DENIED', `check the credentials from ${keysName}`, name === 'ExpiredToken');
   if (status < 500 && lockWords.test(`${name} ${message}`)) {
     return failure('OBJECTS_DENIED', `wait until the lock ends, or choose another bucket. ${lockRemedy}`);
   }
   if (status === 401 || status === 403) {
     return failure(
       'OBJECTS_DENIED',
-      `check the keys from ${keysName}. Reading needs s3:ListBucket and s3:GetObject, writing s3:PutObject, and removing ` +
-        `s3:DeleteObject. ${lockRemedy}`,
+      `check the credentials from ${keysName}. Reading needs s3:ListBucket and s3:GetObject, ` +
+        `writing s3:PutObject, and removing s3:DeleteObject. ${lockRemedy}`,
     );
   }
   if ((status >= 500 && status !== 501) || status === 408 || status === 429 || passingCodes.test(name)) {
@@ -89,7 +90,7 @@ export function wrongAnswer(reason: string): BucketFailure {
 
 /** For a list that the server has answered, but not with a list. */
 export function listFailure(failure: BucketFailure, { bucket, prefix, repeatsBucket }: BucketAddress): BucketFailure {
-  const surplus = repeatsBucket ? `the name ${bucket}` : 'buckets and folders';
+  const surplus = repeatsBucket ? `the name ${bucket}` : 'buckets and directories';
   const remedy = `the endpoint must be the address of the server alone: leave out ${surplus}`;
   if (failure.code !== 'OBJECT_NOT_FOUND')
     return repeatsBucket ? { ...failure, remedy: `${failure.remedy}. Also, ${remedy}` } : failure;
@@ -112,13 +113,13 @@ export function connectionFailure(error: unknown): BucketFailure {
     return {
       ...failure,
       reason: `the server has refused TLS (${/alert [a-z ]+/.exec(failure.reason)?.[0]})`,
-      remedy: 'if it demands a certificate of the client, name the files of one that it trusts, and of its key',
+      remedy: 'if it requires a client certificate, configure one that it trusts, with its key',
     };
   }
   if (/CERT|UNABLE_TO_VERIFY/.test(errno)) {
     return {
       ...failure,
-      remedy: "check the server's certificate. If a private authority has signed it, name its CA file",
+      remedy: "check the server's certificate. If a private CA has signed it, name its CA file",
     };
   }
   if (/wrong version number|packet length too long/.test(failure.reason)) {

@@ -50,7 +50,7 @@ export class S3Objects implements ObjectStore {
       // The signature covers this header, and so the body. Not every server checks a SHA-256.
       headers: { 'content-md5': await md5Of(bytes), 'content-type': 'application/octet-stream' },
       body: bytes,
-      read: ({ headers }) => (headers.etag ? { result: undefined } : 'the answer has no ETag'),
+      read: ({ headers }) => (headers.etag ? { result: undefined } : 'the response has no ETag'),
       earlierOutcome: async () => {
         const found = await this.get(key).catch(reportIfBug);
         return found && Buffer.compare(found, bytes) === 0 ? { result: undefined } : undefined;
@@ -103,7 +103,7 @@ export class S3Objects implements ObjectStore {
         ...this.#target(key),
         action: 'remove',
         method: 'DELETE',
-        read: ({ body }) => (body.length === 0 ? { result: undefined } : 'the answer is not that of S3'),
+        read: ({ body }) => (body.length === 0 ? { result: undefined } : 'the response is not from an S3 server'),
       });
     } catch (error) {
       // Google's storage says so, unlike Amazon's.
@@ -141,12 +141,13 @@ function readObject(
   if (status === 206 && range) {
     const [, first, total] = /^bytes (\d+)-\d+\/(\d+)$/.exec(headers['content-range'] ?? '') ?? [];
     if (Number(first) !== range.offset || body.length < Math.min(range.sizeBytes, Number(total) - range.offset)) {
-      return 'the answer has another range than the request';
+      return 'the response has another range than the request';
     }
     return { result: body.length > range.sizeBytes ? body.slice(0, range.sizeBytes) : body };
   }
-  if (status !== 200 || !headers.etag) return `the answer with status ${status} is not an object`;
-  if (!headers['content-length'] && !headers['transfer-encoding']) return 'the answer has no length, so it may be cut';
+  if (status !== 200 || !headers.etag) return `the response with status ${status} is not an object`;
+  if (!headers['content-length'] && !headers['transfer-encoding'])
+    return 'the response has no length, so it may be cut';
   // A server may ignore a range.
   return { result: range ? body.slice(range.offset, range.offset + range.sizeBytes) : body };
 }
@@ -154,7 +155,7 @@ function readObject(
 /** A list that only seems complete would let a prune remove pieces that are needed, so any doubt is an error. */
 function readPage(text: string, askedToken: string | undefined): { result: ListPage } | string {
   const [xml] = elementsOf(text, 'ListBucketResult');
-  if (xml === undefined) return 'the answer is not a list of objects';
+  if (xml === undefined) return 'the response is not a list of objects';
   const isEncoded = textOf(xml, 'EncodingType') === 'url';
   const objects = elementsOf(xml, 'Contents').map((entry) => {
     const key = textOf(entry, 'Key') ?? '';

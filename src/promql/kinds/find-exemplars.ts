@@ -54,8 +54,8 @@ export async function findExemplars(
     exemplars: unite(copies.map(({ exemplars }) => exemplars)),
   }));
   const thinned =
-    `EXEMPLARS_THINNED: there are more than ${limits.countMax} exemplars, so this is a choice from all over the range. ` +
-    'To get all, ask for a shorter range or for fewer series';
+    `EXEMPLARS_THINNED: there are more than ${limits.countMax} exemplars, so this is a sample from the ` +
+    'whole range. To get all of them, query a shorter range or fewer series';
   return { series: all.sort((a, b) => Labels.compare(a.labels, b.labels)), warnings: read.isThinned ? [thinned] : [] };
 }
 

@@ -240,11 +240,14 @@ test('each action of relabeling', async () => {
 test('a setting that would have no effect, or would break a request, is refused without showing secrets', () => {
   const wrong: [entry: object, expected: RegExp][] = [
     [{ ec2_sd_configs: [] }, /ec2_sd_configs/],
-    [{ http_sd_configs: [{ url: 'http://a', bearer_token: 'secret\n' }] }, /http_sd_configs.*no header can carry/],
+    [
+      { http_sd_configs: [{ url: 'http://a', bearer_token: 'secret\n' }] },
+      /http_sd_configs.*invalid in an HTTP header/,
+    ],
     [at('http://a:1'), /HOST:PORT/],
     [{ basic_auth: { username: 'a' }, bearer_token: 'secret' }, /only one of/],
-    [{ bearer_token: 'secret\r\nHost: b' }, /no header can carry/],
-    [{ tls_config: { cert_file: 'a' } }, /needs its key/],
+    [{ bearer_token: 'secret\r\nHost: b' }, /invalid in an HTTP header/],
+    [{ tls_config: { cert_file: 'a' } }, /its key must be set together/],
   ];
   for (const [entry, expected] of wrong) {
     assert.throws(

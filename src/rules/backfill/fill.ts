@@ -88,7 +88,7 @@ class Filler {
   #doubling({ labels, timeMs }: RuleSample, foreign: readonly Labels[]): Error {
     const stored = foreign.find(agreementWith([labels])) ?? Labels.empty;
     const what = `at ${new Date(timeMs).toISOString()} the rule gives ${labels}, and ${stored} is stored, so sums would count both`;
-    const remedy = 'To continue that series, give the rule its labels. To be rid of it, add --replace';
+    const remedy = 'To continue that series, give the rule its labels. To remove it, add --replace';
     return this.part.failed(`${what}; nothing more was stored. ${remedy}`);
   }
 

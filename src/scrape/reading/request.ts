@@ -61,9 +61,9 @@ export class ScrapeRequest {
       const limit = `the scrape_timeout of ${times.scrapeTimeout}`;
       const time =
         timeoutMs < this.target.timeoutMs
-          ? `${timeoutMs / secondMs}s, which the next scrape leaves of ${limit}`
+          ? `${timeoutMs / secondMs}s, because the next scrape is due before ${limit} ends`
           : limit;
-      this.#controller.abort(new Error(`no ${this.isSent ? 'whole answer' : 'connection'} within ${time}`));
+      this.#controller.abort(new Error(`no ${this.isSent ? 'complete response' : 'connection'} within ${time}`));
     };
     // Timers run before sockets are read, so an answer may be waiting.
     let timer = clock.setTimer(timeoutMs, () => (timer = clock.setTimer(0, expire)));
@@ -102,7 +102,7 @@ export class ScrapeRequest {
     this.isTooLarge = sizeBytes >= bytesMax;
     if (this.isTooLarge)
       throw new Error(
-        `the answer is over the body_size_limit of ${bytesMax} bytes; ${limitRemedy(this.target, 'body_size_limit')}`,
+        `the response is over the body_size_limit of ${bytesMax} bytes; ${limitRemedy(this.target, 'body_size_limit')}`,
       );
   }
 
@@ -127,7 +127,9 @@ export class ScrapeRequest {
     try {
       for await (const piece of createGunzip({ chunkSize: 256 * kib }).end(sent)) this.#add(piece as Buffer);
     } catch (cause) {
-      throw cause instanceof Error && 'errno' in cause ? new Error(`the answer is not gzip: ${cause.message}`) : cause;
+      throw cause instanceof Error && 'errno' in cause
+        ? new Error(`the response is not gzip: ${cause.message}`)
+        : cause;
     }
     discardUnlessPooled(sent);
     return this.#takePieces();

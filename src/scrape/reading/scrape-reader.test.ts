@@ -29,7 +29,7 @@ for (const [stream, format] of (['text', 'openmetrics', 'protobuf'] as const).en
           [fresh.failure, fresh.seriesHash, fresh.samples],
           String(answer),
         );
-        assert.match(known.failure, /^$|^line \d+: |^"#|^the answer |^at or after the metric |_limit of /);
+        assert.match(known.failure, /^$|^line \d+: |^"#|^the response |^at or after the metric |_limit of /);
         assert.ok(known.failure === '' || values.length === 0);
         outcomes.add(known.failure === '');
       }

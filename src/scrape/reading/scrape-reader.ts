@@ -152,7 +152,7 @@ export class ScrapeReader {
       const commentsMax = 3 * samplesMaxUsual;
       const { commentsKey: key, commentsCount, samplesCount } = kernel.survey(commentsMax);
       checkCount(target, samplesCount);
-      if (commentsCount > commentsMax) throw new Error(`the answer has more than ${commentsMax} comments`);
+      if (commentsCount > commentsMax) throw new Error(`the response has more than ${commentsMax} comments`);
       const isOpenMetrics = format === 'openmetrics';
       const description =
         descriptions.get(key) ?? descriptions.add(key, yield* readComments(kernel, body, isOpenMetrics, commentsCount));
@@ -169,7 +169,7 @@ function checkCount(target: ScrapeTarget, samplesCount: number): void {
   const samplesMax = Math.max(samplesMaxUsual, target.job.settings.sample_limit);
   if (samplesCount > samplesMax)
     throw new Error(
-      `the answer has more than ${samplesMax} samples, the most without a higher sample_limit; ${limitRemedy(target, 'sample_limit')}`,
+      `the response has more than ${samplesMax} samples, which needs a higher sample_limit; ${limitRemedy(target, 'sample_limit')}`,
     );
 }
 
@@ -229,7 +229,9 @@ function formatOf({ contentType, target }: ScrapeRequest): Format {
   const format = ofType(contentType) ?? (fallback && ofType(protocolTypes[fallback]));
   if (format) return format;
   const remedy = 'check metrics_path, or set fallback_scrape_protocol: PrometheusText0.0.4';
-  throw new Error(`the answer has the Content-Type ${inQuotes(contentType)}, which is no format of metrics; ${remedy}`);
+  throw new Error(
+    `the response has the Content-Type ${inQuotes(contentType)}, which is not a metrics format; ${remedy}`,
+  );
 }
 
 function addReport(

@@ -137,7 +137,7 @@ function checkKey(key: string, refuse: RefuseKeys): void {
   if (key.endsWith('_sd_configs')) {
     const remedy =
       'let a script write these targets into a file for file_sd_configs, or serve them for http_sd_configs';
-    refuse([key], `this discovery is not supported; ${remedy}`);
+    refuse([key], `this service discovery is not supported; ${remedy}`);
   }
   const near = nearName(key, known);
   refuse([key], `is unknown; ${near ? `write ${near}` : 'docs/operating/configuration.md lists the keys of a job'}`);

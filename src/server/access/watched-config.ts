@@ -29,7 +29,7 @@ export async function openWebConfig(
   const watch = (onChange: (config: WebConfig) => void): void =>
     file.watch((config) => {
       if (isLogInOn && !hasLogIn(config)) {
-        const what = 'the file has no user and no token any more; to turn the log-in off, restart the node';
+        const what = 'the file no longer has any user or token; to turn authentication off, restart the node';
         throw new TimbalaError('WEB_CONFIG', `${path}: ${what}`);
       }
       onChange(config);

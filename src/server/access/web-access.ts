@@ -59,7 +59,7 @@ export class WebAccess {
         server.setTls(changed.tls);
         ({ tls } = changed);
       } else if (tls ?? changed.tls) {
-        const reason = 'the file turns TLS on or off, or asks less of the certificates of clients; restart the node';
+        const reason = 'the file turns TLS on or off, or relaxes the checks of client certificates; restart the node';
         this.#log.warn('web-config-needs-restart', { reason });
       }
       this.gate.configure(changed);

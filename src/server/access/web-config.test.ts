@@ -89,7 +89,7 @@ test('a mistake is reported with its line', () => {
   const mistakes: [string, RegExp][] = [
     ['a: [', /web\.yml, line \d+: /],
     ['\ntls_server_config:\n  cert_fil: x\n', /line 2: tls_server_config: .*cert_fil/],
-    ['basic_auth_users:\n  bob: secret\n', /line 2: basic_auth_users\.bob: expected a hash by bcrypt/],
+    ['basic_auth_users:\n  bob: secret\n', /line 2: basic_auth_users\.bob: expected a bcrypt hash/],
     ['basic_auth_users:\n  bob: 1\n  bob: 2\n', /line 3: .*unique/],
     ['tls_server_config:\n  cert_file: x\n', /key_file is missing/],
     ['tls_server_config:\n  cert_file: x\n  key_file: y\n  client_ca_file: z\n', /client_auth_type/],
@@ -114,8 +114,8 @@ const bob = `basic_auth_users:\n  bob: ${hash}\n`;
 
 test('an empty value is a mistake if it would let more people in', () => {
   const templates: [string, RegExp][] = [
-    ['basic_auth_users:\n  bob: EMPTY', /line 2: basic_auth_users\.bob: expected a hash/],
-    [`${bob}  carol: EMPTY`, /line 3: basic_auth_users\.carol: expected a hash/],
+    ['basic_auth_users:\n  bob: EMPTY', /line 2: basic_auth_users\.bob: expected a bcrypt hash/],
+    [`${bob}  carol: EMPTY`, /line 3: basic_auth_users\.carol: expected a bcrypt hash/],
     [`${bob}  EMPTY: ${hash}`, /the name of a user is empty/],
     ['basic_auth_users: EMPTY', /line 1: basic_auth_users: is empty, so anyone could/],
     ['timbala: EMPTY', /timbala: is empty, so anyone could/],
@@ -132,18 +132,18 @@ test('an empty value is a mistake if it would let more people in', () => {
     ],
     ['tls_server_config:\n  cert_file: EMPTY\n  key_file: EMPTY', /line 2: .*there would be no TLS/],
     [`${tls}  client_auth_type: EMPTY`, /line 4: .*no client would be asked/],
-    [`${verified}  client_ca_file: EMPTY`, /line 5: .*all public authorities/],
+    [`${verified}  client_ca_file: EMPTY`, /line 5: .*any public CA/],
   ];
   for (const [template, expected] of templates) {
     for (const empty of ['', '""']) assert.throws(() => parse(template.replaceAll('EMPTY', empty)), expected, template);
   }
   for (const nothing of ['~', 'null', '[]', '# later: x']) {
-    assert.throws(() => parse(`basic_auth_users:\n  bob: ${nothing}`), /expected a hash/);
+    assert.throws(() => parse(`basic_auth_users:\n  bob: ${nothing}`), /expected a bcrypt hash/);
     assert.throws(() => parse(`${bob}timbala:\n  roles:\n    bob: ${nothing}`), /at least one role/);
     assert.throws(() => parse(`${bob}timbala:\n  tenants:\n    bob: ${nothing}`), /at least one tenant/);
     assert.throws(() => parse(`timbala:\n  tokens: ${nothing}`), /no token and no user/);
   }
-  assert.throws(() => parse(`${tls}  client_allowed_sans: [a]`), /nobody is asked for a certificate/);
+  assert.throws(() => parse(`${tls}  client_allowed_sans: [a]`), /clients are not asked for a certificate/);
 });
 
 test('an empty list of allowed names allows none', () => {

@@ -141,7 +141,7 @@ const tlsSection = z.strictObject({
   prefer_server_cipher_suites: flag.optional(),
 });
 
-const headerValue = z.string().regex(/^[\t\x20-\x7e]*$/, 'holds characters that no header can carry');
+const headerValue = z.string().regex(/^[\t\x20-\x7e]*$/, 'has characters that are invalid in an HTTP header');
 const httpSection = z.strictObject({
   /** Accepted without effect: this server speaks only HTTP/1.1, which every client supports. */
   http2: flag.optional(),
@@ -166,7 +166,7 @@ const tenants = z
   )
   .min(1, tenantsExpected)
   .transform((names): Tenants => (names.includes('*') ? 'all' : [...new Set(names)].sort()));
-const hashExpected = 'expected a hash by bcrypt, as `htpasswd -nBC 10 ""` prints it';
+const hashExpected = 'expected a bcrypt hash, as printed by `htpasswd -nBC 10 ""`';
 const bcryptHash = z.string(hashExpected).regex(/^\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}$/, hashExpected);
 const sha256 = z
   .string()
@@ -237,7 +237,7 @@ function refuseEmpty(
   consequence: string,
 ): void {
   const at = names.map((name) => [...section, name]).find((each) => file.valueAt(each) === '');
-  if (at) throw file.mistake(at, `is empty, so ${consequence}; fill it in, or remove the line if you mean that`);
+  if (at) throw file.mistake(at, `is empty, so ${consequence}; fill it in, or remove the line if that is intended`);
 }
 
 function checkLogIn(config: WebConfig, file: ConfigFile): void {
@@ -256,7 +256,7 @@ function checkLogIn(config: WebConfig, file: ConfigFile): void {
     const consequence = 'anyone could read, write and delete';
     refuseEmpty(file, [], ['basic_auth_users', 'timbala'], consequence);
     if (file.valueAt(['timbala', 'tokens']) === undefined) return;
-    const what = `there is no token and no user, so ${consequence}; add one, or remove the line if you mean that`;
+    const what = `there is no token and no user, so ${consequence}; add one, or remove the line if that is intended`;
     throw file.mistake(['timbala', 'tokens'], what);
   }
   if (users.size === 0) return;
@@ -283,7 +283,7 @@ function tlsOf(
   if (clients === 'any' && (clientAuthority !== undefined || clientNames?.length)) {
     const given = clientAuthority === undefined ? 'client_allowed_sans' : 'client_ca';
     const remedy = 'set client_auth_type to RequireAndVerifyClientCert';
-    throw file.mistake(at, `${given} is given, and nobody is asked for a certificate; ${remedy}`);
+    throw file.mistake(at, `${given} is set, but clients are not asked for a certificate; ${remedy}`);
   }
   if (certificate === undefined && key === undefined && clients === 'any') {
     refuseEmpty(file, at, ['cert_file', 'cert', 'key_file', 'key'], 'there would be no TLS');
@@ -293,7 +293,7 @@ function tlsOf(
     throw file.mistake(at, `${certificate === undefined ? 'cert_file' : 'key_file'} is missing`);
   }
   if (clientAuthority === undefined && clients.startsWith('verified')) {
-    refuseEmpty(file, at, ['client_ca_file', 'client_ca'], 'the clients of all public authorities would be let in');
+    refuseEmpty(file, at, ['client_ca_file', 'client_ca'], 'client certificates from any public CA would be accepted');
   }
   return {
     certificate,

@@ -55,7 +55,7 @@ export class ShareJobs {
   open(id: string): ShareJob {
     if (!this.#jobs.has(id)) {
       if (this.#jobs.size >= jobsMax)
-        throw new TimbalaError('BACKUP_BUSY', `${jobsMax} backups or restores are at work already`);
+        throw new TimbalaError('BACKUP_BUSY', `${jobsMax} backups or restores are already running`);
       this.#jobs.set(id, new ShareJob(this.#worker.hold(this.#nextPieceId++), this.#clock));
     }
     return this.get(id);

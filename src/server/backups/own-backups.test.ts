@@ -53,7 +53,7 @@ test('a mistake names its line, and no value that may be a secret', () => {
     [withBackup('url: a', 'every: 10s'), /at least 1m/],
     [withBackup('url: a', 'at: 24:00'), /line 4: timbala.backup.at: expected a time of day in UTC/],
     [withBackup('url: a', 'at: 3'), /expected a time of day/],
-    [withBackup('url: a', 'every: 7h', 'at: 03:00'), /line 5: timbala.backup.at: needs an every that divides a day/],
+    [withBackup('url: a', 'every: 7h', 'at: 03:00'), /line 5: timbala.backup.at: requires "every" to divide a day/],
     [withBackup('url: a', 'evry: 1h'), /evry is unknown; expected url, endpoint/],
     [withBackup('url: a', 'credentials: SECRET'), /line 4: .*keys belong in credentials_file/],
     [withBackup('url: a', 'secret_key: SECRET'), /secret_key is unknown/],

@@ -31,7 +31,7 @@ const shape = section({
 })
   .refine(({ every = dayMs, at }) => at === undefined || dayMs % every === 0 || every % dayMs === 0, {
     path: ['at'],
-    message: 'needs an every that divides a day or is a number of days, such as 6h or 7d',
+    message: 'requires "every" to divide a day or to be a whole number of days, such as 6h or 7d',
   })
   .nullish();
 

@@ -66,7 +66,7 @@ export class BackupService implements NodeFeature<BackupSettings | undefined> {
 
   problems({ file }: NodeView): FeatureProblems {
     const { failure, problems = [] } = this.schedule ?? {};
-    const remedy = `Remove the cause, or correct ${file.placeOf(['timbala', 'backup'])}. The node tries again by itself.`;
+    const remedy = `Fix the cause, or correct ${file.placeOf(['timbala', 'backup'])}. The node retries automatically.`;
     const failed = failure ? [{ what: `A backup has failed: ${failure}.`, remedy }] : [];
     return { problems: [...failed, ...problems].map((problem) => ({ level: 'warning', ...problem })) };
   }

@@ -234,7 +234,7 @@ export class ShareService {
     if (deletes.some((each) => !choice.seenDeletes.includes(each.id))) {
       throw new TimbalaError('RESTORE_DELETES_CHANGED', 'samples were deleted meanwhile; run the command again');
     }
-    if (!areDeletesSettled) throw new TimbalaError('SPAN_LOST', 'a delete is on its way');
+    if (!areDeletesSettled) throw new TimbalaError('SPAN_LOST', 'a delete is in progress');
     const { startMs, endMs, withOwnMetrics } = choice;
     const skipped = choice.skippedDeletes.map((each) => ({ ...each, selectors: encodeSelectors(each.selectors) }));
     const leftOut = [...skipped, ...(await this.#surveyStore()).expired];

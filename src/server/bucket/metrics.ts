@@ -10,7 +10,7 @@ export function bucketFamilies(bucket: ShownBucket): MetricFamily[] {
     single('timbala_bucket_parts_bytes', 'Size of the data files in the bucket.', bucket.partsBytes),
     single(
       'timbala_bucket_kept_bytes',
-      'Size of what the data files in the bucket keep on the local disk.',
+      'Local disk space used by the data files that are in the bucket.',
       bucket.keptBytes,
     ),
     single(

@@ -46,7 +46,7 @@ test('a silent bucket holds up one read for five seconds, and no further one unt
   store.onOperation = () => new Promise(() => {});
   assert.deepEqual(await fill(4 * secondMs, 'a'), [answerStates.waiting]);
   await clock.advance(secondMs);
-  assert.match(service.status().awayReason, /has not answered for 5 s/);
+  assert.match(service.status().awayReason, /has not responded for 5 s/);
   assert.deepEqual(await fill(0, 'a'), [answerStates.failed]);
   store.onOperation = () => undefined;
   await clock.advance(5 * secondMs);

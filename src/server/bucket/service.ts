@@ -209,7 +209,7 @@ export class BucketService implements NodeFeature<BucketSection | undefined> {
     const results: Uint8Array[] = [];
     let failure: unknown = new TimbalaError(
       'BUCKET_UNAVAILABLE',
-      `it has not answered for ${silenceMsMax / secondMs} s`,
+      `it has not responded for ${silenceMsMax / secondMs} s`,
     );
     const { promise: ended, resolve: end } = Promise.withResolvers<void>();
     let openCount = ranges.length;

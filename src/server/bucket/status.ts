@@ -41,12 +41,12 @@ export function bucketProblems(bucket: ShownBucket | null | undefined): Problem[
         remedy:
           bucket.place === null
             ? 'Put the section timbala.bucket back into the file of --config-file. To stop using a bucket, set after: never in it.'
-            : 'Remove the cause, or correct timbala.bucket. The node goes on by itself. ' +
-              'If the bucket is gone for good, make a new one and run timbala restore.',
+            : 'Fix the cause, or correct timbala.bucket. The node recovers automatically. If the bucket ' +
+              'is permanently lost, create a new one and run timbala restore.',
       },
     ];
   }
   if (bucket?.state !== 'failing') return [];
-  const remedy = 'Remove the cause, or correct timbala.bucket. The node tries again by itself.';
-  return [{ level: 'warning', what: `Work on the bucket has failed: ${bucket.reason}.`, remedy }];
+  const remedy = 'Fix the cause, or correct timbala.bucket. The node retries automatically.';
+  return [{ level: 'warning', what: `A bucket operation has failed: ${bucket.reason}.`, remedy }];
 }

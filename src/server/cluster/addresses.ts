@@ -29,7 +29,7 @@ export function explainBindFailure(error: unknown, { port }: HostPort): unknown 
   const code = 'NETWORK_BIND_FAILED';
   if (!hasCode(error, code)) return error;
   const reason = errorMessage(error).replace(`${code}: `, '');
-  const both = `a node takes port ${port} for gossip and the one above, ${port + 1}, for samples and queries`;
-  const remedy = 'between nodes of one machine leave a step of two or more in --gossip-bind-addr';
+  const both = `a node uses port ${port} for gossip and the next port, ${port + 1}, for samples and queries`;
+  const remedy = 'for nodes on one machine, choose ports in --gossip-bind-addr that are at least two apart';
   return new TimbalaError(code, `${reason}: ${both}; ${remedy}`, { cause: error });
 }

@@ -77,7 +77,7 @@ const weight = 1_000;
 const passingCodes = ['CLUSTER_NOT_FOUND', 'STORE_BUSY', 'STORE_FULL'] as const;
 
 const uncertifiedText = 'its certificate, --peer-tls-cert, is not for the host in its name, so other members refuse it';
-const cutOffText = 'other members are up, but none has answered this one since its start';
+const cutOffText = 'other members are up, but none has responded to this node since it started';
 
 const place: Place = (members, previous) =>
   previous instanceof Placement ? previous.change(members) : Placement.build(members);
@@ -396,7 +396,7 @@ export class ClusterMember {
 
   #joinedNode(): ClusterNode {
     if (this.#node) return this.#node;
-    throw new TimbalaError('CLUSTER_NOT_JOINED', 'this node has not found its cluster yet; ask another node, or wait');
+    throw new TimbalaError('CLUSTER_NOT_JOINED', 'this node has not found its cluster yet; try another node, or wait');
   }
 
   /** Throws CLUSTER_NOT_JOINED. */

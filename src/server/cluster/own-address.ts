@@ -36,7 +36,9 @@ export class OwnAddress {
         return address;
       } catch (error) {
         reportIfBug(error);
-        const text = `${host} has no address: ${errorMessage(error)}; say with --gossip-advertise-addr where others reach us`;
+        const text =
+          `${host} has no address: ${errorMessage(error)}; set --gossip-advertise-addr ` +
+          'to the address at which other nodes reach this one';
         if (tries === resolveTriesMax) throw new TimbalaError('GOSSIP_ADDRESS', text, { cause: error });
         if (tries === 1) log.info('gossip-address-unknown', { host, error: errorMessage(error) });
         await new Promise<void>((resolve) => clock.setTimer(secondMs, resolve));

@@ -23,11 +23,17 @@ export function clusterRoutes(services: NodeServices): NodeRoute[] {
   const change = 'POST /api/v1/admin/cluster';
   return [
     route('read', 'GET /api/v1/status/cluster', 'The cluster as this node sees it', status),
-    route('public', 'GET HEAD /-/may-stop', 'Tells whether it is safe to stop this node now', mayStopHandler(mayStop), {
-      ...plainAnswer,
-      tenancy: 'none',
-    }),
-    route('admin', `${change}/decommission`, 'This node leaves the cluster', decommissionHandler(cluster), {
+    route(
+      'public',
+      'GET HEAD /-/may-stop',
+      'Reports whether it is safe to stop this node now',
+      mayStopHandler(mayStop),
+      {
+        ...plainAnswer,
+        tenancy: 'none',
+      },
+    ),
+    route('admin', `${change}/decommission`, 'Decommissions this node', decommissionHandler(cluster), {
       parameters: 'force',
       ...noAnswer,
     }),

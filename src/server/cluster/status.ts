@@ -93,7 +93,7 @@ export function clusterStatusPage({
       {
         level: 'warning',
         what: `This node is looking for its cluster: ${searching}.`,
-        remedy: 'Start the nodes in --peers, or correct this option. The node keeps looking.',
+        remedy: 'Start the nodes in --peers, or correct this flag. The node keeps looking.',
       },
     ],
     vitals,

@@ -169,7 +169,7 @@ test('retention is not confirmed while the file is refused, or while its revert 
   await host.set(limits);
   assert.equal(host.configuration.confirmsLimits, true);
   host.isCutOff = true;
-  await assert.rejects(host.set('{}'), /DOCUMENTS_UNAVAILABLE: the files are good/);
+  await assert.rejects(host.set('{}'), /DOCUMENTS_UNAVAILABLE: the files are valid/);
   assert.deepEqual([host.inForce, host.configuration.confirmsLimits], ['limits', false]);
   host.isCutOff = false;
   await host.pass(2 * secondMs);
@@ -202,7 +202,7 @@ test('a reload refuses what a start of 0.3.0 let pass; a start goes on, and repo
     assert.equal(host.problems.split('\n')[0], refusal);
     assert.match(host.problems, /no longer has timbala\.backup/);
     await host.set(backup);
-    assert.doesNotMatch(host.problems, /mistake|backup/);
+    assert.doesNotMatch(host.problems, /has an error|backup/);
   }
 });
 

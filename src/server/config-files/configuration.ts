@@ -57,9 +57,9 @@ const noFile: CheckedFile = {
   warnings: [],
   lines: undefined,
 };
-const validHelp = '0 while the configuration file or a rule file has a mistake, so that older settings are in force.';
+const validHelp = '0 while the configuration file or a rule file is invalid, so that older settings are in effect.';
 const endedHelp =
-  'How many sections that protect something, such as backup or alerting, have left the configuration file.';
+  'Number of important sections, such as backup or alerting, that have disappeared from the configuration file.';
 
 /** A node without a file does not load this code. */
 export const loadNodeFile = async () => ({
@@ -239,17 +239,17 @@ export class NodeConfiguration {
     const fileName = this.#options.path ?? 'a file for --config-file';
     if (this.#mistake !== '') {
       const meanwhile = this.#refusal
-        ? 'the previous configuration stays in force, and this node may not start again'
-        : 'only the rest of it is in force';
+        ? 'the previous configuration stays in effect, and this node might fail to restart'
+        : 'only the rest of it is in effect';
       const remedy = `Correct the file. Until then ${meanwhile}.`;
-      problems.push({ level: 'error', what: `The configuration has a mistake: ${this.#mistake}.`, remedy });
+      problems.push({ level: 'error', what: `The configuration has an error: ${this.#mistake}.`, remedy });
     }
     for (const warning of warnings)
       problems.push({ level: 'warning', what: `A setting has no effect: ${warning}.`, remedy: 'Correct the file.' });
     if (!given.rules && documents.hasRulesFromOwnFiles(given.global === undefined)) {
       problems.push({
         level: 'warning',
-        what: 'Rules, or their settings in global, came from --config-file and go on, but no file of this node has them.',
+        what: 'Rules or global rule settings that came from --config-file are still in effect, but no file of this node has them.',
         remedy: `Put rule_files back into ${fileName}. To remove them, write there:`,
         line: 'rule_files: []',
       });

@@ -52,7 +52,9 @@ export class EndedSections {
     return this.#ended.map(({ entry, whenGone, problem }) => ({
       level: 'warning',
       what: `The configuration no longer has ${problem?.lost}: ${whenGone}.`,
-      remedy: `Put the section back into ${fileName}${problem?.besides}. If you mean to do without it, say so in that file:`,
+      remedy:
+        `Put the section back into ${fileName}${problem?.besides}. If you removed it ` +
+        'on purpose, confirm that with this line in the file:',
       line: entry.replace(/^timbala\.(\w+)$/, 'timbala: {$1: null}').replace(/^\w+$/, '$&: null'),
     }));
   }

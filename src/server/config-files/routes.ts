@@ -16,5 +16,5 @@ export function reloadRoutes(reload: () => Promise<void>): NodeRoute[] {
       return { status: type === 'unavailable' ? 503 : 500, headers, body: `failed to reload config: ${message}\n` };
     }
   };
-  return [route('admin', 'POST PUT /-/reload', 'Reads the files of the configuration again', handler, plainAnswer)];
+  return [route('admin', 'POST PUT /-/reload', 'Reloads the configuration files', handler, plainAnswer)];
 }

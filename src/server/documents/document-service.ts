@@ -107,8 +107,8 @@ export class DocumentService implements DocumentControl {
     if (this.#state === 'starting') this.#state = 'running';
     await this.#publish();
     if (this.#hindrance === '') return;
-    const what = `the files are good, but their rules and limits are not in force yet: ${this.#hindrance}`;
-    throw new TimbalaError('DOCUMENTS_UNAVAILABLE', `${what}. The node tries again by itself`);
+    const what = `the files are valid, but their rules and limits are not in effect yet: ${this.#hindrance}`;
+    throw new TimbalaError('DOCUMENTS_UNAVAILABLE', `${what}. The node retries automatically`);
   }
 
   /** The text of `limits`, if it came from the file of any member. */
@@ -137,7 +137,7 @@ export class DocumentService implements DocumentControl {
       const before = this.limitsFromFile;
       await this.#publisher.publish(files, { spread });
       if (before && !this.limitsFromFile && files.limits === 'none') {
-        const consequence = 'the limits and the retention that came from a file have ended';
+        const consequence = 'the limits and the retention that came from a file no longer apply';
         log.warn('config-section-ended', { section: 'timbala.limits', consequence });
       }
       this.#hindrance = '';
@@ -161,11 +161,11 @@ export class DocumentService implements DocumentControl {
 
   problems(): Problem[] {
     if (this.#hindrance !== '') {
-      const what = `The rule files or limits of this node are not in force yet: ${this.#hindrance}.`;
-      return [{ level: 'warning', what, remedy: 'Remove the cause. The node tries again by itself.' }];
+      const what = `The rule files or limits of this node are not in effect yet: ${this.#hindrance}.`;
+      return [{ level: 'warning', what, remedy: 'Fix the cause. The node retries automatically.' }];
     }
     if (this.#options.clock.monotonicMs() - (this.#differsSinceMs ?? Infinity) < differenceMsMax) return [];
-    const remedy = 'Give all members the same files. Those of the member that saw a change last are in force.';
+    const remedy = 'Give all members the same files. Until then, the most recently changed files are in effect.';
     if (this.#publisher.differs({ ...this.#files, limits: undefined })) {
       const what = 'The rule files of this node differ from the rules that the cluster evaluates.';
       return [{ level: 'warning', what, remedy }];
@@ -268,7 +268,7 @@ export class DocumentService implements DocumentControl {
       await this.own.merge(added);
       addedCount = added.filter(({ text }) => text !== '').length;
       // Only the command of 0.3.0 sends such documents, and it can't be told.
-      const remedy = 'timbala restore --document=NAME of this release brings them';
+      const remedy = 'restore them with timbala restore --document=NAME of this release';
       if (leftOut.length > 0)
         this.#options.log.warn('documents-not-restored', { names: leftOut.map(({ name }) => name), remedy });
     });

@@ -87,7 +87,7 @@ test('if waiting writes use up their memory, a write is refused before its body 
   const request = post(1000, writeHeaders);
   const { status, headers, body } = await write(request);
   assert.deepEqual([status, headers['retry-after'], request.isRead()], [503, '1', false]);
-  assert.match(String(body), /^WRITE_QUEUE_FULL: too many writes wait for the disk; send again/);
+  assert.match(String(body), /^WRITE_QUEUE_FULL: too many writes are waiting for the disk; send again/);
   assert.deepEqual(codes, ['WRITE_QUEUE_FULL']);
   const query = answerOf('read', () => ({ status: 200, headers: {} }), rooms);
   assert.equal((await query(post(1000, {}))).status, 200);

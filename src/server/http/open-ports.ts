@@ -28,9 +28,9 @@ export function openPort(
     return {
       event: 'http-open-to-network',
       address: formatHostPort(address),
-      reason: 'there is no log-in: anyone who can reach this address can read, write and delete',
+      reason: 'there is no authentication: anyone who can reach this address can read, write and delete',
       remedy:
-        'name users in a file for --web-config-file, or restrict access with --http-bind-addr, a firewall or a proxy',
+        'define users in a file for --web-config-file, or restrict access with --http-bind-addr, a firewall or a proxy',
     };
   }
   // Without a log-in for HTTP, the ports for other nodes are open on purpose, too.
@@ -41,7 +41,7 @@ export function openPort(
   ];
   return {
     event: 'peers-open-to-network',
-    reason: 'HTTP has a log-in, but the ports for other nodes have none: anyone who can reach them can read and write',
+    reason: 'HTTP has authentication, but the cluster ports have none: anyone who can reach them can read and write',
     remedy: `set ${lacking.join(', ')} on all members`,
   };
 }

@@ -114,7 +114,7 @@ function responsesOf({ answerType = 'application/json' }: NodeRoute): Json {
       ? { 204: { description: 'Done' } }
       : {
           200: {
-            description: 'The answer',
+            description: 'The response',
             content: { [answerType]: answerType === 'application/json' ? schema('Success') : {} },
           },
         };

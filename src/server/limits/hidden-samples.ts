@@ -19,7 +19,7 @@ export interface HidingFacts {
 
 /** In whole days, so that the members of a cluster have the same problem. */
 const dayText = (timeMs: number): string => new Date(timeMs).toISOString().slice(0, 10);
-const ifMeant = 'If you mean it, do nothing: this warning ends when they are deleted.';
+const ifMeant = 'If this is intended, do nothing: the warning clears when they are deleted.';
 
 export function hidingProblems({ retention, oldestMs, limitsSource, keepsMs, cluster }: HidingFacts): Problem[] {
   const isUnusual = (hiddenBeforeMs: number, removedBeforeMs: number | null): boolean =>
@@ -27,7 +27,7 @@ export function hidingProblems({ retention, oldestMs, limitsSource, keepsMs, clu
   const problems: Problem[] = [];
   const { timeMs, horizonMs, removedBeforeMs, entries } = retention;
   if (timeMs !== null && horizonMs !== null && isUnusual(horizonMs, removedBeforeMs)) {
-    const nodes = cluster ? 'every member that has this mistake' : 'the node';
+    const nodes = cluster ? 'every member that has this setting' : 'the node';
     const setter = cluster?.retentionSetBy ? `, as ${cluster.retentionSetBy} has set it,` : '';
     problems.push({
       level: 'warning',
@@ -36,7 +36,7 @@ export function hidingProblems({ retention, oldestMs, limitsSource, keepsMs, clu
         'They are deleted after a day.',
       remedy:
         `To keep them, restart ${nodes} with a longer --retention before then (the default is 10y), ` +
-        `or correct a wrong clock. ${cluster ? 'Removing the option is not enough. ' : ''}${ifMeant}`,
+        `or correct a wrong clock. ${cluster ? 'Removing the flag is not enough. ' : ''}${ifMeant}`,
     });
   }
   // The command has shown what an entry hides, and has asked.
@@ -48,7 +48,7 @@ export function hidingProblems({ retention, oldestMs, limitsSource, keepsMs, clu
     const at = shortest.tenant === null ? ['retention', `${keepsMs.indexOf(shortest.keepMs)}`] : ['tenants'];
     const where = whereLimitsChange(limitsSource, at);
     const everywhere = cluster
-      ? ' Do so on every member that has this mistake: the file that has changed last counts for all.'
+      ? ' Do so on every member that has this setting, because the most recently changed file applies to the whole cluster.'
       : '';
     problems.push({
       level: 'warning',

@@ -75,7 +75,7 @@ export function refusalsForTenants({ growing }: LimitsPage): Problem[] {
     ([tenant, [first]]) => ({
       level: 'warning',
       what: `New series of the tenant ${tenant} are refused at a limit${first?.metric ? `, such as those of ${first.metric}` : ''}.`,
-      remedy: 'The page Cardinality names the sender. Correct it, or ask an operator to raise the limit.',
+      remedy: 'The Cardinality page names the sender. Correct it, or ask an operator to raise the limit.',
     }),
   );
 }

@@ -98,7 +98,7 @@ export class RetentionService {
     const changed = entries.filter(({ selector, keepMs }) => keepMs !== before.get(selector));
     const long = changed.find(({ keepMs }) => keepMs > this.#timeMs);
     if (long) {
-      const what = `an entry of retention keeps ${shownKeep(long).match || 'all series'} for ${retentionText(long.keepMs)}`;
+      const what = `a retention entry keeps ${shownKeep(long).match || 'all series'} for ${retentionText(long.keepMs)}`;
       const why = `but --retention keeps nothing for more than ${retentionText(this.#timeMs)}`;
       throw new TimbalaError('LIMITS_INVALID', `${limitsName}: ${what}, ${why}. Raise that first; nothing was changed`);
     }
@@ -136,11 +136,11 @@ export class RetentionService {
     }
     const hindrance = member?.()?.horizonsHindrance;
     if (hindrance !== undefined) {
-      const what = `Retention by selector does not follow the limits now: ${hindrance}.`;
+      const what = `Retention by selector is paused: ${hindrance}.`;
       problems.push({
         level: 'warning',
         what,
-        remedy: 'Remove the cause. Until then, no further samples are hidden or removed.',
+        remedy: 'Fix the cause. Until then, no further samples are hidden or removed.',
       });
     }
     if (this.#entries.some(({ keepMs }) => keepMs > this.#timeMs)) {
@@ -150,7 +150,7 @@ export class RetentionService {
       problems.push({
         level: 'warning',
         what,
-        remedy: `Raise --retention. Only if that is right as it is, remove the entry ${where}.`,
+        remedy: `Raise --retention. If its value is intended, remove the entry ${where}.`,
       });
     }
     return problems;

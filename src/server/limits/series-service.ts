@@ -94,7 +94,7 @@ export class SeriesService {
       ),
       single(
         'timbala_series_limit_use_ratio',
-        'The highest share of its limit that a tenant or a metric uses.',
+        'Highest ratio of active series to the series limit, over all tenants and metrics.',
         limitShareMax,
       ),
       single('timbala_series_refused_total', 'Times that this node has refused a new series at a limit.', refusedTotal),

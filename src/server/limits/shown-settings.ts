@@ -20,8 +20,9 @@ const byDefault: SettingOrigin = { source: 'default', place: null };
 const retentionName = ({ variableOptions }: SettingsInForce['config']): string =>
   variableOptions.includes('retention') ? environmentName('retention') : '--retention';
 const retentionChange = (config: SettingsInForce['config']): string =>
-  `For all series, restart the node with another \`${retentionName(config)}\`. Shorter times for some series belong to the limits.`;
-const followed = 'The node follows the file within seconds.';
+  `To change it for all series, restart the node with another \`${retentionName(config)}\`. ` +
+  'Shorter retention periods for some series are set in the limits.';
+const followed = 'The node reloads the file within seconds.';
 
 const setting = (name: string, value: string, origin: SettingOrigin): ShownSetting => ({
   name,

@@ -41,12 +41,12 @@ const readHelps: Helps<ClusterCounters['read']> = {
   plans: 'Plans of cluster reads. A read may need several.',
   early: 'Read plans that saved a round trip, because the repair backlog had not changed for a while.',
   sources: 'Nodes that cluster reads have read from.',
-  warned: 'Read plans with too few members for a complete answer. The answer has a warning.',
+  warned: 'Read plans with too few members for a complete result. The response has a warning.',
   frames: 'Frames received from other nodes.',
   bytes: 'Bytes of the frames that reads received from other nodes.',
   stale: 'Read plans abandoned because the cluster state or the repair backlog changed, or a node failed.',
   failedSources: 'Nodes that failed during a read and were left out.',
-  served: 'Reads that this node answered for other nodes.',
+  served: 'Reads that this node served for other nodes.',
   refused: 'Reads of other nodes that this node refused because too many waited.',
 };
 
@@ -89,7 +89,7 @@ const dropHelps: Helps<ClusterCounters['drop']> = {
 const peerHelps: Helps<PeerCountersByClass['control']> = {
   connectionsOpened: 'Connections opened successfully.',
   connectionsEnded: 'Successfully opened connections that have ended.',
-  connectionsFailed: 'Connections that either side refused while opening, or that got no answer.',
+  connectionsFailed: 'Connections that either side refused while opening, or that got no response.',
   framesSent: 'Frames sent.',
   bytesSent: 'Bytes sent.',
   framesReceived: 'Frames received.',
@@ -97,17 +97,17 @@ const peerHelps: Helps<PeerCountersByClass['control']> = {
   requestsSent: 'Requests sent.',
   requestsReceived: 'Requests received.',
   requestsUnreachable: 'Requests that failed at once because there was no connection.',
-  requestsTimedOut: 'Requests that the peer did not answer in time.',
+  requestsTimedOut: 'Requests to a peer that timed out.',
   requestsCancelled: 'Requests cancelled because their result was no longer needed.',
   requestsHeldBack: 'Requests not sent because the queue was full or credit did not arrive in time.',
-  failuresReceived: 'Requests that the peer answered with an error.',
+  failuresReceived: 'Requests for which the peer returned an error.',
   busyReceived: 'Requests that the peer refused because it was busy.',
-  failuresSent: 'Requests of peers that this node answered with an error.',
+  failuresSent: 'Requests of peers for which this node returned an error.',
   requestsRefused: 'Requests of peers refused because too many were active.',
   requestsLate: 'Requests of peers that expired in the queue.',
   requestsDelayed:
-    'Requests of peers that had to wait, because of many others or because the peer did not read its answers.',
-  requestsAbandoned: 'Requests of peers cancelled because the answer was no longer needed.',
+    'Requests of peers that had to wait, because of many others or because the peer did not read its responses.',
+  requestsAbandoned: 'Requests of peers cancelled because the response was no longer needed.',
   samplesSent: 'Samples sent.',
   samplesReceived: 'Samples received.',
   dictionariesRestarted: 'Restarts of the dictionary of series. All definitions are then sent again.',
@@ -129,7 +129,7 @@ const gossipHelps: Helps<GossipStatus['counters']> = {
   streamBytesSent: 'Bytes sent on streams.',
   suspicions: 'Times that a member was suspected to be dead.',
   deaths: 'Times that a member was declared dead.',
-  refutations: 'Times that others suspected this node to be dead, and it contradicted.',
+  refutations: 'Times that this node refuted a suspicion that it was dead.',
   pauses: 'Pauses of a second or more, because the process was stopped or its machine overloaded.',
   datagramsLost: 'Probes that succeeded only over TCP, because UDP packets are lost or blocked.',
   nameConflicts: 'Messages about another node with the name of a known one.',
@@ -152,7 +152,8 @@ export function clusterFamilies(collected: ClusterCollected): MetricFamily[] {
     single('timbala_cluster_joined', '1 when the node has found its cluster.', Number(status !== undefined)),
     single(
       'timbala_cluster_tolerance',
-      'As far as this node knows, 2: any one node may fail. 1: not all, writes would wait, or copies are missing. 0: none may.',
+      'Fault tolerance as this node sees it. 2: the cluster survives the loss of one node. 1: a loss ' +
+        'could stall writes, or copies are missing. 0: it cannot lose a node.',
       tolerance && toleranceValues[tolerance.level],
     ),
     ...(status ? statusFamilies(status) : []),
@@ -239,7 +240,11 @@ function linkFamilies({ links, appendWaitingBytes, appendsRefusedCount }: Cluste
   const rows: MetricRow<LinkState>[] = [
     ['timbala_peer_connected', '1 while a connection to the peer is open.', ({ isOpen }) => Number(isOpen)],
     ['timbala_peer_queued_bytes', 'Bytes that wait to be sent to the peer.', ({ queuedBytes }) => queuedBytes],
-    ['timbala_peer_requests_waiting', 'Requests that the peer has not answered.', (link) => link.requestsWaiting],
+    [
+      'timbala_peer_requests_waiting',
+      'Requests that are waiting for a response from the peer.',
+      (link) => link.requestsWaiting,
+    ],
   ];
   return [
     ...familiesOf(rows, links, (link) => ['peer', link.node, 'class', link.connectionClass]),
@@ -266,7 +271,7 @@ function gossipFamilies({ counters, members, awareness, newsWaitingCount }: Goss
     ),
     single(
       'timbala_gossip_awareness',
-      '0: messages from and to this node are in time. Higher: they are late.',
+      'Gossip health of this node. 0 is healthy; higher values mean that its messages are delayed.',
       awareness,
     ),
     single('timbala_gossip_news_waiting', 'Members whose changes this node still has to spread.', newsWaitingCount),

@@ -38,13 +38,13 @@ export class NodeMetrics {
   readonly #registry = new Registry();
   readonly #clock: Clock;
   readonly #startSeconds: number;
-  readonly #requests = this.#registry.counter('timbala_http_requests_total', 'HTTP requests answered.', [
+  readonly #requests = this.#registry.counter('timbala_http_requests_total', 'HTTP requests served.', [
     'handler',
     'code',
   ]);
   readonly #requestSeconds = this.#registry.histogram(
     'timbala_http_request_duration_seconds',
-    'Time from the header of an HTTP request to the header of its answer.',
+    'Time from receiving the headers of an HTTP request to sending those of its response.',
     requestSecondsBounds,
     ['handler'],
   );
@@ -111,15 +111,15 @@ export class NodeMetrics {
       single('process_cpu_seconds_total', 'CPU time of all threads.', usage.cpuSeconds),
       single('process_resident_memory_bytes', 'Resident memory.', usage.residentBytes),
       single('timbala_memory_limit_bytes', 'Memory that the node may use.', collected.memoryBytes),
-      single('timbala_ready', '1 if the node answers queries.', Number(collected.isReady)),
-      single('timbala_internal_errors_total', 'Errors of programming, in all threads.', collected.bugsCount),
+      single('timbala_ready', '1 if the node is ready to serve queries.', Number(collected.isReady)),
+      single('timbala_internal_errors_total', 'Internal errors (bugs), in all threads.', collected.bugsCount),
       single(
         'timbala_rewrite_mismatches_total',
         'Flushes, merges and copies whose result was wrong, and was discarded.',
         collected.mismatchesCount,
       ),
       single('timbala_queries_active', 'Queries being evaluated.', collected.queriesActiveCount),
-      single('timbala_queries_waiting', 'Queries that wait for their turn.', collected.queriesWaitingCount),
+      single('timbala_queries_waiting', 'Queries waiting in the queue.', collected.queriesWaitingCount),
       single(
         'timbala_query_worker_respawns_total',
         'Query workers that died and were replaced.',
@@ -130,7 +130,11 @@ export class NodeMetrics {
         'Shares of large range queries that another query worker evaluated.',
         collected.queryPartsSharedCount,
       ),
-      single('timbala_write_queue_bytes', 'Bodies of writes that have not been answered.', collected.writeQueueBytes),
+      single(
+        'timbala_write_queue_bytes',
+        'Bodies of write requests that are still in progress.',
+        collected.writeQueueBytes,
+      ),
     ];
   }
 }
@@ -163,10 +167,14 @@ function ingesterFamilies(ingester: IngesterStatus): MetricFamily[] {
     single('timbala_lane_kept_requests', 'Writes being sent to other nodes.', ingester.keptCount),
     single('timbala_lane_kept_bytes', 'Memory of the writes being sent to other nodes.', ingester.keptBytes),
     single('timbala_ingested_samples_total', 'Samples stored.', ingester.samplesTotal),
-    single('timbala_duplicate_samples_total', 'Samples that were stored already.', ingester.duplicatesTotal),
+    single(
+      'timbala_duplicate_samples_total',
+      'Duplicate samples, which were already stored.',
+      ingester.duplicatesTotal,
+    ),
     single(
       'timbala_conflicting_samples_total',
-      'Samples that met another value at their timestamp; one of the two is lost.',
+      'Samples that conflicted with another value for the same timestamp; only one value is kept.',
       ingester.conflictsTotal,
     ),
     single('timbala_lane_writes_total', 'Writes that reached the ingester.', ingester.requestsTotal),

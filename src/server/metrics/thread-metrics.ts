@@ -12,7 +12,7 @@ const rows: readonly MetricRow<ThreadUsage>[] = [
   ],
   [
     'timbala_thread_event_loop_delay_seconds',
-    'The longest time that new work has waited for a thread, of the last 30 to 60 seconds.',
+    'Longest event loop delay of a thread in the last 30 to 60 seconds.',
     ({ running }) => running?.delaySeconds,
   ],
 ];

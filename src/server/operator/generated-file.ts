@@ -149,7 +149,7 @@ function generatedOf(
     text.length > jobLengthMax
       ? {
           name: /^[- ] job_name: (.*)/m.exec(text)?.[1] ?? '',
-          mistake: `it has more than ${jobLengthMax / mib} MiB; divide it`,
+          mistake: `it has more than ${jobLengthMax / mib} MiB; split it`,
         }
       : jobOf(contentOfJob(text), folder, global);
   for (const text of jobTexts) add(text, () => jobOfText(text));

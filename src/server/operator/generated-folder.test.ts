@@ -43,7 +43,7 @@ test('a bad job is named by its object, and the others stay', async () => {
     [{ ec2_sd_configs: [] }, /not supported/],
     [{ relabel_configs: [{ regex: '(', action: 'keep' }] }, /missing closing/],
     [{ scrape_timeout: '1h' }, /longer than scrape_interval/],
-    [{ metrics_path: 'x'.repeat(mib) }, /divide it/],
+    [{ metrics_path: 'x'.repeat(mib) }, /split it/],
   ] as const;
   for (const [bad, reason] of cases) {
     const { jobs, problems } = await open().read({ scrape_configs: [job('a'), job('b', bad), job('c')] });

@@ -172,7 +172,7 @@ export class OperatorService implements NodeFeature<string | undefined> {
       add(
         'warning',
         `The rules of the Prometheus Operator are not in use yet: ${hindrance}.`,
-        'Remove the cause. The node tries again by itself.',
+        'Fix the cause. The node retries automatically.',
       );
     else if (lasting)
       add(

@@ -31,7 +31,7 @@ export function profileRoutes(threads: Threads, clock: Clock): NodeRoute[] {
     };
   const details = { parameters: 'seconds', answerType };
   return [
-    route('admin', 'GET /debug/pprof/profile', 'Where all threads spend their time', handler('cpu'), details),
-    route('admin', 'GET /debug/pprof/heap', 'Where all threads allocate what they keep', handler('heap'), details),
+    route('admin', 'GET /debug/pprof/profile', 'CPU profile of all threads', handler('cpu'), details),
+    route('admin', 'GET /debug/pprof/heap', 'Heap profile of all threads', handler('heap'), details),
   ];
 }

@@ -63,7 +63,7 @@ export class QueryGate {
     if (places.waitingCount >= queriesWaitingMax) {
       const full = new ApiError(
         'unavailable',
-        `QUERY_QUEUE_FULL: ${places.waitingCount} queries wait already; ask again later`,
+        `QUERY_QUEUE_FULL: ${places.waitingCount} queries are already waiting; try again later`,
       );
       const surplus = places.surplusFor(tenant);
       if (!surplus) throw full;

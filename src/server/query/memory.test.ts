@@ -10,7 +10,10 @@ test('queries share the memory of their worker, and free it when they end', () =
   first.addBytes(7 * mib);
   first.addBytes(-mib);
   second.addBytes(4 * mib);
-  assert.throws(() => second.addBytes(1), /QUERY_TOO_MUCH_MEMORY: other queries .* more than 10 MiB/);
+  assert.throws(
+    () => second.addBytes(1),
+    /QUERY_TOO_MUCH_MEMORY: this query and the other running queries .* more than 10 MiB/,
+  );
   second.release();
   first.addBytes(4 * mib);
   first.release();
@@ -34,7 +37,7 @@ test('a refused request adds nothing to its query or to the shared memory', () =
   other.addBytes(8 * mib);
   const control = new SharedQueryControl({ bytesMax: 4 * mib }, memory);
   assert.throws(() => control.addBytes(5 * mib), /more than 4 MiB/);
-  assert.throws(() => control.addBytes(3 * mib), /other queries/);
+  assert.throws(() => control.addBytes(3 * mib), /other running queries/);
   control.addBytes(2 * mib);
   other.release();
   control.addBytes(2 * mib);

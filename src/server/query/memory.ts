@@ -24,10 +24,10 @@ export class QueryMemory {
     const isTooMuch = (): boolean => count > 0 && this.#bytes + count > this.bytesMax;
     while (isTooMuch() && this.#giveUp());
     if (isTooMuch()) {
-      const others = 'other queries that are under way and this one would take more than';
+      const others = 'this query and the other running queries would take more than';
       throw new TimbalaError(
         'QUERY_TOO_MUCH_MEMORY',
-        `${others} ${Math.floor(this.bytesMax / mib)} MiB; ask again later`,
+        `${others} ${Math.floor(this.bytesMax / mib)} MiB; try again later`,
       );
     }
     this.#bytes += count;

@@ -464,7 +464,7 @@ test('if an operator cancels a query, its client learns so, whether it ran or wa
   assert.equal(pool.watched.end(ids.at(-1) ?? '', by), true);
   assert.match(
     await bodyText(await waiting),
-    /"errorType":"canceled","error":"QUERY_ENDED: somebody has ended this query/,
+    /"errorType":"canceled","error":"QUERY_ENDED: somebody has canceled this query/,
   );
   assert.equal(pool.watched.end(ids.at(-1) ?? '', by), false);
 

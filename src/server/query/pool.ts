@@ -191,7 +191,7 @@ export class QueryPool {
     worker.endReads();
     worker.peer.close(
       worker.death === undefined
-        ? 'this node is stopping; ask another node, or ask again later'
+        ? 'this node is stopping; try another node, or try again later'
         : `the query worker has ended: ${errorMessage(worker.death)}`,
     );
     if (this.#isClosed) return;

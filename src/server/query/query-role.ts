@@ -349,7 +349,7 @@ class QueryRole {
   #pull(id: number): Transferred<AnswerChunk> {
     const answer = this.#running.get(id);
     if (!answer) {
-      const why = 'the client was slow to take its answer, and other queries needed the memory that it took';
+      const why = 'the client read its response too slowly, and other queries needed the memory';
       throw new TimbalaError('HTTP_READER_SLOW', why);
     }
     // An answer that is producing a chunk must not be discarded, even if this chunk needs more memory.

@@ -18,17 +18,12 @@ const search = `search[] fuzz_alg fuzz_threshold case_sensitive include_score so
 const lines = { answerType: 'application/x-ndjson' };
 
 const answeredByWorkers: readonly QueryRoute[] = [
-  ['GET POST /api/v1/query', 'query', 'Evaluates an expression at one time', `${evaluation} time`],
-  [
-    'GET POST /api/v1/query_range',
-    'query_range',
-    'Evaluates an expression at each step of a range',
-    `${evaluation} start end step`,
-  ],
+  ['GET POST /api/v1/query', 'query', 'Evaluates an instant query', `${evaluation} time`],
+  ['GET POST /api/v1/query_range', 'query_range', 'Evaluates a range query', `${evaluation} start end step`],
   [
     'GET /federate',
     'federate',
-    'The latest samples, for a Prometheus that scrapes them',
+    'Federation: the latest samples, for a Prometheus that scrapes them',
     'match[] partial_response',
     plainAnswer,
   ],
@@ -37,7 +32,7 @@ const answeredByWorkers: readonly QueryRoute[] = [
   ['GET POST /api/v1/labels', 'labels', 'Names of labels', range],
   ['GET /api/v1/label/:name/values', 'label_values', 'Values of a label', range],
   ['GET POST /api/v1/format_query', 'format_query', 'An expression, formatted', 'query'],
-  ['GET POST /api/v1/parse_query', 'parse_query', 'An expression as a tree', 'query'],
+  ['GET POST /api/v1/parse_query', 'parse_query', 'The syntax tree of an expression', 'query'],
   [
     'GET POST /api/v1/query_exemplars',
     'query_exemplars',
@@ -47,7 +42,7 @@ const answeredByWorkers: readonly QueryRoute[] = [
   [
     'GET /api/v1/rules',
     'rules',
-    'Groups of rules, and their last evaluation',
+    'Rule groups, and their last evaluation',
     'match[] type rule_name[] rule_group[] file[] rule_name rule_group file exclude_alerts group_limit group_next_token',
   ],
   [
@@ -57,7 +52,7 @@ const answeredByWorkers: readonly QueryRoute[] = [
     `${search} include_metadata`,
     lines,
   ],
-  ['GET POST /api/v1/search/label_names', 'search_label_names', 'Searches for names of labels', search, lines],
+  ['GET POST /api/v1/search/label_names', 'search_label_names', 'Searches for label names', search, lines],
   [
     'GET POST /api/v1/search/label_values',
     'search_label_values',
@@ -74,7 +69,7 @@ const answeredByWorkers: readonly QueryRoute[] = [
   ],
   ['GET /api/v1/alerts', 'alerts', 'Pending and firing alerts', ''],
   ['GET /api/v1/alertmanagers', 'alertmanagers', 'The Alertmanagers of all members', ''],
-  ['GET /api/v1/status/tsdb', 'tsdb', 'What takes most memory in this node', 'limit', { tenancy: 'all' }],
+  ['GET /api/v1/status/tsdb', 'tsdb', 'Cardinality statistics of the head of this node', 'limit', { tenancy: 'all' }],
   ['GET /api/v1/status/tsdb/blocks', 'tsdb_blocks', 'The data files of this node', '', { tenancy: 'node' }],
   ['GET POST /api/v1/cardinality', 'cardinality', 'Counts series by metric, label and value', `${range} label sort`],
   [
@@ -86,7 +81,7 @@ const answeredByWorkers: readonly QueryRoute[] = [
   [
     'GET POST /api/v1/admin/retention/preview',
     'retention_preview',
-    'What an entry of retention would hide',
+    'What a retention entry would hide',
     'match tenant before partial_response',
     { tenancy: 'all' },
   ],

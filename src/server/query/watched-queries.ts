@@ -140,6 +140,7 @@ export class WatchedQueries implements QueryActivity {
 const isSeen = ({ request }: WatchedQuery, seen: Tenants): boolean => hasAllTenants(seen, tenantsOf(request));
 
 function endedError(): ApiError {
-  const what = 'QUERY_ENDED: somebody has ended this query, on the page Activity or by /api/v1/admin/queries/end';
-  return new ApiError('canceled', `${what}; before you ask again, narrow its selectors or its range`);
+  const what =
+    'QUERY_ENDED: somebody has canceled this query, on the Activity page or through /api/v1/admin/queries/end';
+  return new ApiError('canceled', `${what}; before you try again, narrow its selectors or its range`);
 }

@@ -40,18 +40,18 @@ export function alertProblems(
   const unfound = (state === 'unneeded' ? [] : delivery.entries).flatMap(({ isEmpty, failure, isGenerated }, index) => {
     if (!isEmpty && !failure) return [];
     const what = isEmpty
-      ? 'An entry of the section alerting leads to no Alertmanager yet, so its alerts wait'
-      : 'The discovery of Alertmanagers fails, so alerts go to those that are known';
-    const remedy = `Check the targets, the discovery and relabel_configs in ${placeOf(isGenerated, `${index}`)}.`;
+      ? 'An entry in the alerting section has found no Alertmanager yet, so its alerts are waiting'
+      : 'Service discovery of Alertmanagers is failing, so alerts go to the last known ones';
+    const remedy = `Check the targets, service discovery and relabel_configs in ${placeOf(isGenerated, `${index}`)}.`;
     return { ...common, what: `${what}${failure && isForOperator ? `: ${failure}` : ''}.`, remedy };
   });
   const unsent = delivery.queues.flatMap(({ url, failure }) => {
     if (!failure) return [];
     // The error of a connection begins with a code and the URL.
     const cause = failure.status === 0 ? failure.text.split(`${url}: `).at(-1) : failure.text;
-    const reason = isForOperator || failure.status === 0 ? cause : `it answers ${failure.status}`;
+    const reason = isForOperator || failure.status === 0 ? cause : `it responds with ${failure.status}`;
     const check = failure.status === 0 ? 'Start this Alertmanager' : 'See the log of this Alertmanager';
-    const remedy = `${check}, or correct its settings in ${place}. The node tries again by itself.`;
+    const remedy = `${check}, or correct its settings in ${place}. The node retries automatically.`;
     return { ...common, what: `Sending to the Alertmanager ${url} fails: ${reason}.`, remedy };
   });
   return [...unfound, ...unsent];

@@ -20,7 +20,7 @@ const ofGroups: readonly MetricRow<GroupRunner>[] = [
   ['timbala_rule_slots_total', 'Evaluations of rule groups by this node.', ({ counts }) => counts.slots],
   [
     'timbala_rule_slots_taken_over_total',
-    'Evaluations of rule groups that another member should have made.',
+    'Evaluations of rule groups that failed over to this node from another member.',
     ({ counts }) => counts.takenOver,
   ],
   [

@@ -25,7 +25,7 @@ export function ruleRoutes(
     () => clock.nowMs(),
   );
   const ofMimir = rulerPaths.flatMap((path) => [
-    route('read', `GET ${path}`, 'All groups of rules, as in Mimir', ruler('list'), { answerType: yaml }),
+    route('read', `GET ${path}`, 'All rule groups, as in Mimir', ruler('list'), { answerType: yaml }),
     route('read', `GET ${path}/:namespace`, 'The groups of a namespace', ruler('list'), { answerType: yaml }),
     route('read', `GET ${path}/:namespace/:group`, 'One group', ruler('get'), { answerType: yaml }),
     route('rules', `POST ${path}/:namespace`, 'Adds or replaces a group', ruler('set'), { bodyType: yaml }),

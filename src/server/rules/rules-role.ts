@@ -225,6 +225,6 @@ function checked({ name, text }: DocumentText): DocumentChange {
   if (isOpen || group.group === place.group) return changeOf(group, false);
   throw new TimbalaError(
     'DOCUMENT_INVALID',
-    `the group ${JSON.stringify(group.group)} belongs into ${groupDocumentName(group)}, not ${name}`,
+    `the group ${JSON.stringify(group.group)} belongs in ${groupDocumentName(group)}, not ${name}`,
   );
 }

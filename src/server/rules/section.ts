@@ -56,7 +56,7 @@ export const rulesSection: FileSection<RuleSettings> = {
     {
       entry: 'rule_files',
       isGiven: !!settings?.ruleFiles,
-      whenGone: 'the rules that came from files go on',
+      whenGone: 'the rules that came from files are still evaluated',
       problem: undefined,
     },
   ],

@@ -137,7 +137,7 @@ export class RuleService implements NodeFeature<RuleSettings> {
       await (this.#isAtWork ? this.#worker.use(demandRoom) : demandRoom(peer));
       return changes;
     };
-    const remedy = 'Nothing was changed; divide the rules into smaller groups';
+    const remedy = 'Nothing was changed; split the rules into smaller groups';
     return this.#checker.run(check, `reading ${names.join(', ')}`, remedy);
   }
 
@@ -192,7 +192,7 @@ export class RuleService implements NodeFeature<RuleSettings> {
   async #demandStarted(): Promise<void> {
     await this.#starting;
     if (this.#externalUrl === undefined && this.#hasWork)
-      throw new TimbalaError('RULES_UNAVAILABLE', 'this node is starting; ask again');
+      throw new TimbalaError('RULES_UNAVAILABLE', 'this node is starting; try again');
   }
 
   #report(isForPeer: boolean): Promise<string> {
@@ -212,7 +212,7 @@ export class RuleService implements NodeFeature<RuleSettings> {
         ...replies.map(([node, { report }]) => ({ node, json: utf8Text(report) })),
       ],
       warnings: (this.#isAtWork ? unheard : []).map(
-        (node) => `no answer from ${node}; its latest evaluations may be missing`,
+        (node) => `no response from ${node}; its latest evaluations may be missing`,
       ),
     };
   }
@@ -227,7 +227,7 @@ export class RuleService implements NodeFeature<RuleSettings> {
       this.#ask([], (peer) => peer.call('troubles', tenants)).catch(fallBackTo(['The rules worker has ended.'])),
       this.#ask(none, (peer) => peer.call('delivery', tenants)).catch(fallBackTo(none)),
     ]);
-    const remedy = 'Remove the cause; the log has more. The node tries again by itself.';
+    const remedy = 'Fix the cause; the log has more. The node retries automatically.';
     const problems = troubles.map((what): Problem => ({ level: 'warning', what, remedy }));
     const alerting = alertingStateOf(delivery, file, this.#alerting.alertmanagers.length > 0);
     return { problems: [...problems, ...alertProblems(alerting, delivery, file, tenants === 'all')], alerting };

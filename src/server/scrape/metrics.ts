@@ -19,12 +19,12 @@ export function scrapeFamilies({ pools, runs, watch, memory, context, jobsBuiltC
     ),
     family(
       'timbala_scrape_discoveries_failing',
-      'Discoveries whose last attempt has failed.',
+      'Service discovery configurations whose last refresh failed.',
       jobs.map(({ name, failingCount }) => [failingCount, 'scrape_job', name]),
     ),
     family(
       'timbala_scrape_members_differing',
-      'Members that have had other targets than this node for ten minutes.',
+      'Members whose targets have differed from those of this node for ten minutes.',
       jobs.map(({ name }) => [watch.differingMembers(name).length, 'scrape_job', name]),
     ),
     family(
@@ -34,7 +34,7 @@ export function scrapeFamilies({ pools, runs, watch, memory, context, jobsBuiltC
     ),
     family(
       'timbala_scrape_memory_bytes',
-      'Memory for answers, known series, samples waiting for storage, and discovery.',
+      'Memory for responses, known series, samples waiting for storage, and discovery.',
       byLabel('use', { ...uses, discovery: memory.usedBytes }),
     ),
     single(
@@ -42,8 +42,16 @@ export function scrapeFamilies({ pools, runs, watch, memory, context, jobsBuiltC
       'Jobs that were set up because they were new or had changed.',
       jobsBuiltCount,
     ),
-    single('timbala_scrape_samples_total', 'Samples in the answers of targets that were up.', counts.samples),
-    single('timbala_scrape_takeovers_total', 'Scrapes that another member should have made.', counts.takeovers),
-    single('timbala_scrapes_dropped_total', 'Scrapes that storage did not take for too long.', outbox.droppedCount),
+    single('timbala_scrape_samples_total', 'Samples in the responses of targets that were up.', counts.samples),
+    single(
+      'timbala_scrape_takeovers_total',
+      'Scrapes that failed over to this node from another member.',
+      counts.takeovers,
+    ),
+    single(
+      'timbala_scrapes_dropped_total',
+      'Scrapes that were dropped because storage did not accept them in time.',
+      outbox.droppedCount,
+    ),
   ];
 }

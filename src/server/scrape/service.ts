@@ -218,7 +218,7 @@ export class ScrapeService implements NodeFeature<ScrapingSettings> {
       ...reports,
       {
         rows: question.kind === 'jobs' && question.isOperator ? this.#rejectedRows() : [],
-        warnings: missed.map((node) => `no answer from ${node}; its latest scrapes may be missing`),
+        warnings: missed.map((node) => `no response from ${node}; its latest scrapes may be missing`),
       },
     ];
   }
@@ -269,7 +269,7 @@ export class ScrapeService implements NodeFeature<ScrapingSettings> {
     const problems = this.#unusable.map((reason): Problem => ({
       level: 'error',
       what: `A job can't use one of its files: ${reason}.`,
-      remedy: 'Put the file back, or correct it. The job then recovers by itself; other jobs are not affected.',
+      remedy: 'Put the file back, or correct it. The job then recovers automatically; other jobs are not affected.',
     }));
     if (this.#options.isOn && this.#jobs.length === 0 && !this.#generated) {
       const remedy = `Add scrape_configs to ${file.path ?? 'a file, and name it in --config-file'}.`;

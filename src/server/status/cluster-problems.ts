@@ -101,14 +101,14 @@ export class ClusterProblems {
 
 const unheard: Problem = {
   level: 'warning',
-  what: 'The node responds, but has not told its problems in time.',
-  remedy: 'It may be overloaded. Open its own page Status, or look at its log.',
+  what: 'The node responds, but has not reported its problems in time.',
+  remedy: 'It may be overloaded. Open its own Status page, or look at its log.',
 };
 
 const unsentForTenant: Problem = {
   level: 'error',
   topic: 'alerts',
-  what: 'Alerts reach nobody. No Alertmanager takes them.',
+  what: 'Alerts reach nobody. No Alertmanager accepts them.',
   remedy: 'Tell an operator, who can see the cause.',
 };
 
@@ -140,7 +140,7 @@ function authenticationProblems(members: readonly MemberProblems[]): ListedProbl
     {
       level: 'error',
       what: 'The node has no authentication, unlike other members. Anyone who reaches it can read, write and delete in the whole cluster.',
-      remedy: 'Copy the file of --web-config-file from another member, and restart the node with that option.',
+      remedy: 'Copy the file of --web-config-file from another member, and restart the node with that flag.',
       nodes,
     },
   ];

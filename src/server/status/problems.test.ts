@@ -52,10 +52,10 @@ test('a healthy node has no problems, and each problem has a remedy', () => {
   const cases: [Partial<ProblemSources>, what: RegExp, remedy: RegExp][] = [
     [
       { isReady: false, storage: { ...storage, head: { ...storage.head, isReplaying: true } } },
-      /replays the WAL/,
+      /replaying the WAL/,
       /Wait/,
     ],
-    [{ isReady: false }, /not an active member/, /page Cluster/],
+    [{ isReady: false }, /not an active member/, /Cluster page/],
     [{ storage: undefined }, /storage .* does not respond/, /log/],
     [{ storage: { ...storage, disk: { freeBytes: 0, isFull: true } } }, /disk is full/, /--retention/],
     [{ storage: fullIn(3) }, /full in 3 days/, /larger/],
@@ -75,7 +75,7 @@ test('a healthy node has no problems, and each problem has a remedy', () => {
     [{ replay: damaged }, /damaged in 1 place /, /log-damaged/],
     [{ repairFailures: [{ owner: 'b', reason: 'DISK_IO' }] }, /^Repair with b keeps failing.*: DISK_IO/, /and of b\./],
     [{ repairFailures: [{ owner: undefined, reason: 'DISK_IO' }] }, /^Repair keeps failing/, /of this node\./],
-    [{ generationsCount: 4 }, /not written to data files/, /flush-failed/],
+    [{ generationsCount: 4 }, /not being flushed to data files/, /flush-failed/],
     [
       { pairLabels: { found: ['replica'], given: ['server'] } },
       /only in the label replica/,

@@ -58,7 +58,7 @@ export function bySeverity<Each extends Problem>(problems: readonly Each[]): Eac
 
 export function eventProblems(events: readonly ClusterEvent[]): Problem[] {
   return events.flatMap(({ level, what, remedy }) =>
-    level === 'info' ? [] : { level, what, remedy: remedy ?? 'The page Cluster tells more.' },
+    level === 'info' ? [] : { level, what, remedy: remedy ?? 'See the Cluster page for details.' },
   );
 }
 
@@ -69,9 +69,9 @@ function readiness({ isReady, hindrance, storage, replay }: ProblemSources): Pro
     {
       level: 'error',
       what: isReplaying
-        ? 'The node is not ready: it replays the WAL of earlier runs, and answers no queries yet.'
+        ? 'The node is not ready: it is replaying the WAL, and does not serve queries yet.'
         : `The node is not ready: ${hindrance ?? 'it is not an active member of its cluster'}.`,
-      remedy: isReplaying ? 'Wait: it takes seconds to minutes.' : 'See the page Cluster for the reason.',
+      remedy: isReplaying ? 'Wait: it takes seconds to minutes.' : 'See the Cluster page for the reason.',
     },
   ];
 }
@@ -98,17 +98,17 @@ function disk({ storage, generationsCount }: ProblemSources): Problem[] {
     const days = Math.max(1, Math.round((forecast.atMs - nowMs) / dayMs));
     problems.push({
       level: 'warning',
-      what: `The disk will be full in ${days} ${days === 1 ? 'day' : 'days'} if it fills as fast as on the last day.`,
+      what: `The disk will be full in ${days} ${days === 1 ? 'day' : 'days'} at the growth rate of the last day.`,
       remedy:
-        'Use a larger disk, or restart the node with a lower --retention. The page Storage shows what takes the space.',
+        'Use a larger disk, or restart the node with a lower --retention. The Storage page shows what takes the space.',
     });
   }
   if (generationsCount > generationsMax) {
     problems.push({
       level: 'error',
-      what: 'Recent samples are not written to data files: memory and WAL grow.',
+      what: 'Recent samples are not being flushed to data files, so memory use and the WAL are growing.',
       remedy:
-        'Look for flush-failed in the log, which has the reason. If there is none, the disk or the processors are too slow.',
+        'Look for flush-failed in the log, which has the reason. If there is none, the disk or the CPUs are too slow.',
     });
   }
   return problems;
@@ -133,7 +133,7 @@ function internalErrors({ bugs, nowMs }: ProblemSources): Problem[] {
     {
       level: 'warning',
       what: 'The node has had an internal error in the last day. This is a bug in Timbala, and some work may have failed.',
-      remedy: 'Please report it, with the lines internal-error of the log and the file that timbala report makes.',
+      remedy: 'Please report it, with the internal-error lines of the log and the file that timbala report creates.',
     },
   ];
 }
@@ -142,7 +142,7 @@ function repair({ repairFailures = [] }: ProblemSources): Problem[] {
   return repairFailures.map(({ owner, reason }) => ({
     level: 'warning',
     what: `Repair${owner === undefined ? '' : ` with ${owner}`} keeps failing, so some samples may lack a copy: ${reason}.`,
-    remedy: `Check the disk and the log of this node${owner === undefined ? '' : `, and of ${owner}`}. The node tries again by itself.`,
+    remedy: `Check the disk and the log of this node${owner === undefined ? '' : `, and of ${owner}`}. The node retries automatically.`,
   }));
 }
 

@@ -55,11 +55,16 @@ export function statusRoutes(services: NodeServices): NodeRoute[] {
     body: expositionText(await reporter.collect()),
   });
   const common = [
-    route('public', 'GET HEAD /-/healthy', 'Tells that the process responds', healthyHandler, plainAnswer),
-    route('public', 'GET HEAD /-/ready', 'Tells whether the node answers queries', ready, plainAnswer),
-    route('read', 'GET /api/v1/features', 'What clients can use', features),
+    route('public', 'GET HEAD /-/healthy', 'Liveness check', healthyHandler, plainAnswer),
+    route('public', 'GET HEAD /-/ready', 'Readiness check', ready, plainAnswer),
+    route('read', 'GET /api/v1/features', 'The features that clients can use', features),
     route('read', 'GET /api/v1/status/buildinfo', 'Versions', buildInfoHandler(version, runtimeVersion)),
-    route('read', 'GET /version', 'The version of the Prometheus whose API this is', versionHandler(runtimeVersion)),
+    route(
+      'read',
+      'GET /version',
+      'The version of the Prometheus API that the node implements',
+      versionHandler(runtimeVersion),
+    ),
     ...absentRoutes.map(({ path, text, handler, ...details }) => route('read', `GET ${path}`, text, handler, details)),
   ];
   return [
@@ -69,17 +74,17 @@ export function statusRoutes(services: NodeServices): NodeRoute[] {
       parameters: 'metric_name_pattern',
     }),
     route('read', 'GET /api/v1/status/runtimeinfo', 'The process', runtimeInfo),
-    route('read', 'GET /api/v1/status/flags', 'The options', flagsHandler(flags)),
+    route('read', 'GET /api/v1/status/flags', 'The flags', flagsHandler(flags)),
     route(
       'read',
       'GET /api/v1/status/config',
-      'The options as YAML; for operators, also the configuration file',
+      'The flags as YAML; for operators, also the configuration file',
       configHandler(flags, () => services.configuration.shown()),
     ),
     route('read', 'GET /api/v1/status/storage', 'The disk of this node', storage),
-    route('read', 'GET /api/v1/status/node', 'This node: versions, problems, memory, limits, options', node),
+    route('read', 'GET /api/v1/status/node', 'This node: versions, problems, memory, limits, flags', node),
     route('read', 'GET /api/v1/status/problems', 'The problems of all members', problems, { tenancy: 'own' }),
-    route('read', 'GET /api/v1/status/settings', 'The settings in force, and where they come from', settings, {
+    route('read', 'GET /api/v1/status/settings', 'The settings in effect, and where they come from', settings, {
       tenancy: 'all',
     }),
   ];

@@ -2,7 +2,7 @@
 import type { Problem, ShownUnreadable, StorageStatusPage } from '../../api/index.ts';
 
 const timeText = (timeMs: number): string => `${new Date(timeMs).toISOString().slice(0, 16)}Z`;
-const wayOut = 'Otherwise run timbala restore, and timbala lost give-up for what no backup has.';
+const wayOut = 'Otherwise run timbala restore. If no backup has the samples, run timbala lost give-up.';
 
 function timesText(parts: readonly ShownUnreadable[]): string {
   const from = timeText(Math.min(...parts.map(({ minTimeMs }) => minTimeMs)));
@@ -29,8 +29,8 @@ export function unreadableProblems({ parts: { unreadable }, bucket }: StorageSta
       level: 'error',
       what: `The node keeps samples ${timesText(unflushed)} aside, and queries lack them: ${unflushed[0]?.reason}.`,
       remedy:
-        'Please report this bug. The node tries again at each start. Do not go back to an earlier release, ' +
-        'which would apply no deletes to these samples. To do without them, run timbala lost give-up.',
+        'Please report this bug. The node tries again at each start. Do not downgrade, because an earlier release ' +
+        'would not apply deletes to these samples. To discard them, run timbala lost give-up.',
     });
   }
   if (lost.length > 0) {
@@ -46,7 +46,7 @@ export function unreadableProblems({ parts: { unreadable }, bucket }: StorageSta
     problems.push({
       level: 'warning',
       what,
-      remedy: `Remove the cause, or correct ${place}. The node tries again by itself.`,
+      remedy: `Fix the cause, or correct ${place}. The node retries automatically.`,
     });
   }
   return problems;

@@ -40,7 +40,7 @@ export function storageRoutes(services: NodeServices): NodeRoute[] {
   });
   const tsdb = 'POST PUT /api/v1/admin/tsdb';
   return [
-    route('read', 'GET /api/v1/metadata', 'Types, helps and units of metrics', metadata, {
+    route('read', 'GET /api/v1/metadata', 'Metric metadata: type, help and unit', metadata, {
       parameters: 'metric limit limit_per_metric',
       tenancy: 'own',
     }),
@@ -50,7 +50,9 @@ export function storageRoutes(services: NodeServices): NodeRoute[] {
       ...noAnswer,
     }),
     route('admin', `${tsdb}/clean_tombstones`, 'Removes deleted samples from the disk', clean, noAnswer),
-    route('admin', `${tsdb}/snapshot`, 'Copies the data of this node', snapshot, { parameters: 'skip_head' }),
+    route('admin', `${tsdb}/snapshot`, 'Takes a snapshot of the data of this node', snapshot, {
+      parameters: 'skip_head',
+    }),
     route('admin', 'POST /internal/flush', '', maintenance(flush)),
     route('admin', 'POST /internal/compact', '', maintenance(compact)),
   ];

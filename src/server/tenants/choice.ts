@@ -32,7 +32,7 @@ export function callerOf(who: Identity | undefined): Caller {
 export function choose(caller: Caller, request: HttpRequest, tenancy: RouteTenancy, areOn: boolean): Caller {
   const { user, isOperator, isBound } = caller;
   if (!isOperator && (tenancy === 'node' || tenancy === 'all') && (isBound || (tenancy === 'all' && areOn))) {
-    const what = `OPERATOR_NEEDED: this concerns all tenants, so ${JSON.stringify(user)} may not use it`;
+    const what = `OPERATOR_NEEDED: this affects all tenants, so ${JSON.stringify(user)} may not use it`;
     throw new ApiError('forbidden', `${what}; it needs the role admin, without tenants or with '*'`);
   }
   if (isOperator && tenancy === 'all') return { ...caller, tenants: 'all' };

@@ -22,7 +22,7 @@ export class DeleteAllowance {
     const waitMinutes = Math.ceil((oldest.atMs + hourMs - nowMs) / minuteMs);
     throw new TimbalaError(
       'DELETES_TOO_FREQUENT',
-      `a tenant may delete ${deletesPerHourMax} times an hour; nothing was deleted. Ask again in ${waitMinutes} min`,
+      `a tenant may delete ${deletesPerHourMax} times an hour; nothing was deleted. Try again in ${waitMinutes} min`,
     );
   }
 }

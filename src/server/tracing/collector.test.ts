@@ -62,11 +62,11 @@ test('traces are dropped and logged after a final refusal, and after minutes of 
   for (const status of [400, 401, 500]) {
     const { attempts, logged } = await sendTo([{ status }], 2);
     assert.equal(attempts.length, 1);
-    assert.match(logged, new RegExp(`traces-not-sent.*"droppedCount":2.*answered ${status}`));
+    assert.match(logged, new RegExp(`traces-not-sent.*"droppedCount":2.*responded with ${status}`));
   }
   const { attempts, logged } = await sendTo(Array.from({ length: 100 }, () => ({ status: 503 })));
   assert.ok(attempts.length > 5 && attempts.length < 30, `${attempts.length} attempts`);
-  assert.match(logged, /"droppedCount":1.*answered 503/);
+  assert.match(logged, /"droppedCount":1.*responded with 503/);
 });
 
 test('spans that an accepting collector rejects are logged, and not sent again', async () => {

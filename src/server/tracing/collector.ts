@@ -108,7 +108,7 @@ export class Collector {
       return { reason: errorMessage(error), waitMs: hasCode(error, 'HTTP_TLS') ? Number.POSITIVE_INFINITY : 0 };
     }
     const { status, headers } = answer;
-    const reason = `${withoutPassword(this.#url)} answered ${status}`;
+    const reason = `${withoutPassword(this.#url)} responded with ${status}`;
     if (repeatedStatuses.has(status)) return { reason, waitMs: this.#retryAfterMs(headers['retry-after'] ?? '') };
     if (status < 200 || status > 299) return { reason, waitMs: Number.POSITIVE_INFINITY };
     // Rejected spans must not be sent again.

@@ -77,5 +77,5 @@ export abstract class BodyQueue implements WriteQueue {
 }
 
 function queueFull(): TimbalaError {
-  return new TimbalaError('WRITE_QUEUE_FULL', 'too many writes wait for the disk; send again');
+  return new TimbalaError('WRITE_QUEUE_FULL', 'too many writes are waiting for the disk; send again');
 }

@@ -15,7 +15,7 @@ export function writeRoutes({ queue, otlp, writeReport, ports }: NodeServices): 
   return withTenancy('one', [
     route('write', 'POST /api/v1/write', 'Stores samples: remote write 1.0 and 2.0', write, remoteWrite),
     route('write', 'POST /write', 'The same as /api/v1/write', write, remoteWrite),
-    route('write', 'POST /api/v1/otlp/v1/metrics', 'Stores metrics of OpenTelemetry', otlpHandler(translating), {
+    route('write', 'POST /api/v1/otlp/v1/metrics', 'Stores OpenTelemetry metrics (OTLP)', otlpHandler(translating), {
       ...remoteWrite,
       answerType: protobufType,
     }),

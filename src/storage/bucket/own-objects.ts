@@ -183,7 +183,7 @@ export class OwnObjects {
     }
     const { named, isCertain } = namedObjects(disk, partIds());
     if (!isCertain)
-      throw new TimbalaError('BUCKET_STORE_IN_USE', 'a damaged data file of this node may need it; ask another node');
+      throw new TimbalaError('BUCKET_STORE_IN_USE', 'a damaged data file of this node may need it; try another node');
     for (const objects of named)
       if (storeOf(objects) === store) this.#neededMs.set(objects, this.#options.clock.monotonicMs());
     // With another token, a store that runs after all takes a new id.

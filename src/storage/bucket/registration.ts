@@ -181,7 +181,7 @@ export class OwnRegistration {
     const { bucket } = this.#options;
     if (await readRegistration(bucket, this.store)) return;
     if ((await Array.fromAsync(bucket.objects.list(''))).length > 0) return;
-    const remedy = 'check that its file system is mounted. If it was emptied for good, put any file into it';
+    const remedy = 'check that its file system is mounted. If it was emptied on purpose, put any file into it';
     throw unavailable(`${directory} has had objects of this node, and is empty; ${remedy}`);
   }
 

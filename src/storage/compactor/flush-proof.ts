@@ -16,7 +16,7 @@ export function settleFlush(balance: Balance, reader: HeadReader, slot: number, 
     const groups = [...ofGroups.keys()].filter((group) => ofGroups[group] !== 0 && !leftOut.has(group));
     if (groups.length > 0 || leftOut.size === 0) {
       const names = refsIn(reader, slot, new Set(groups)).subarray(0, 4);
-      const reason = `the new data files have other samples than the node has received`;
+      const reason = 'the new data files do not match the samples that the node has received';
       throw new Mismatch(
         'source',
         reason + namesText(Array.from(names, (ref) => nameOf(reader.labelBytes(ref)))),

@@ -214,7 +214,7 @@ export class PartChecks {
     if (!finding && !before && !this.hasWrongDerived(id))
       log.warn('part-damage-not-found', {
         part: id,
-        remedy: 'the file is whole; if this repeats, check the memory and the disk',
+        remedy: 'the file is intact; if this repeats, check the memory and the disk',
       });
     this.#settle(id);
     if (finding?.cause === 'missing') this.objects.listSoon();

@@ -71,7 +71,7 @@ export class PartFiles {
     try {
       disk.syncDirectory('parts');
     } catch (cause) {
-      const text = 'parts/ could not be synced; the process must end';
+      const text = 'parts/ could not be synced; the process must exit';
       const fatal = new TimbalaError('PARTS_SYNC_FAILED', text, { cause });
       onFatal(fatal);
       throw fatal;

@@ -133,7 +133,7 @@ function removeUnneeded({ disk, log }: RecoveryOptions, obsolete: readonly numbe
 
 function tell(log: Log, { aside, missing }: PartJudgement, adopted: readonly PartEntry[], deletesLost: number): void {
   for (const { id, minTimeMs, maxTimeMs, samplesCount } of adopted) {
-    const text = 'MANIFEST had lost this data file, which is whole; it is used again';
+    const text = 'MANIFEST had lost this data file, which is intact; it is used again';
     log.error('part-adopted', { part: id, fromMs: minTimeMs, toMs: maxTimeMs, samplesCount, text });
   }
   for (const id of aside) {
@@ -141,7 +141,7 @@ function tell(log: Log, { aside, missing }: PartJudgement, adopted: readonly Par
     log.error('part-set-aside', { part: id, text });
   }
   for (const id of missing) {
-    const text = `MANIFEST names this data file, but ${partPath(id)} is not there; answers without it carry a warning`;
+    const text = `MANIFEST names this data file, but ${partPath(id)} is not there; queries that need it carry a warning`;
     log.error('part-missing', {
       part: id,
       text,
@@ -149,7 +149,7 @@ function tell(log: Log, { aside, missing }: PartJudgement, adopted: readonly Par
     });
   }
   if (deletesLost > 0) {
-    const text = 'MANIFEST had lost deletes; what they deleted may be shown again: delete it once more';
+    const text = 'MANIFEST had lost deletes, so deleted samples may reappear; delete them again';
     log.error('deletes-lost', { deletesCount: deletesLost, text });
   }
 }

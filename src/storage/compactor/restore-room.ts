@@ -30,8 +30,8 @@ export async function awaitRoom(options: RestoreRoomOptions, restoredFromMs: num
   if (expiry.sizeCutMs <= restoredFromMs) return;
   throw new TimbalaError(
     'RESTORE_NO_ROOM',
-    `the size in --retention has no room for samples before ${new Date(expiry.sizeCutMs).toISOString()}, and deletes them ` +
-      'within a day. Start the node with a larger size and run this again, or choose fewer samples by --start',
+    `the size in --retention has no room for samples before ${new Date(expiry.sizeCutMs).toISOString()}, and deletes them within ` +
+      'a day. Start the node with a larger size and run this again, or choose fewer samples with --start',
   );
 }
 
@@ -45,7 +45,7 @@ async function awaitMoves({ clock, expiry, moves, merge }: RestoreRoomOptions): 
       throw new TimbalaError(
         'RESTORE_NO_ROOM',
         `the restored samples exceed the size in --retention, and can't move to the bucket (${failure}). ` +
-          'Remove the cause, or start the node with a larger size. Then run this again',
+          'Fix the cause, or start the node with a larger size. Then run this again',
       );
     }
     await merge();

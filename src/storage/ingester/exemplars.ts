@@ -89,7 +89,10 @@ function refusalOf(
   if (!areReadByAll) return { reason: 'EXEMPLAR_UNSUPPORTED', text: 'stored when all members know exemplars' };
   if (ref >= rejectedRef) return invalid('its series cannot be stored');
   if (!(timestampMs >= minMs && timestampMs <= maxMs) || isExpired(ref, timestampMs)) {
-    return { reason: 'EXEMPLAR_OUT_OF_BOUNDS', text: 'it is older than what is kept, or too far in the future' };
+    return {
+      reason: 'EXEMPLAR_OUT_OF_BOUNDS',
+      text: 'it is older than the retention period, or too far in the future',
+    };
   }
   const names = labels.map(([name]) => name);
   if (names.includes('')) return invalid('a label has no name');

@@ -209,7 +209,7 @@ export class Ingest {
     const [first] = sent;
     const isRefused = first !== undefined && !takesCompanions;
     if (isRefused) {
-      const text = `series ${describe(refs[first.row] as number)}: histograms are stored when all members know them`;
+      const text = `series ${describe(refs[first.row] as number)}: histograms are stored once all members support them`;
       rejections.push({ reason: 'HISTOGRAM_UNSUPPORTED', text, samplesCount: sent.length });
     }
     const valid = encodeHistograms(isRefused ? [] : sent, refs, describe, rejections);

@@ -79,7 +79,7 @@ export class MetadataFile {
   /** Adds entries, and saves them at once. Throws METADATA_NOT_SAVED, and the errors of `merge`. */
   restore(entries: Uint8Array): void {
     if (!this.#isReplaceable) {
-      const remedy = 'See metadata-not-read in the log. Mend or remove the file, and start the node again';
+      const remedy = 'See metadata-not-read in the log. Repair or remove the file, and restart the node';
       throw new TimbalaError(
         'METADATA_NOT_SAVED',
         `the file metadata could not be read at the start, so it is not replaced. ${remedy}`,
@@ -88,7 +88,7 @@ export class MetadataFile {
     this.#store.merge(entries);
     this.save();
     if (this.#due)
-      throw new TimbalaError('METADATA_NOT_SAVED', 'the disk does not take the file metadata; make room on it');
+      throw new TimbalaError('METADATA_NOT_SAVED', "the metadata file can't be written; free some disk space");
   }
 
   #cancel(): void {

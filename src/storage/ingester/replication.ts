@@ -402,7 +402,7 @@ function asPeerPayload<Result>(decode: () => Result): Result {
 }
 
 function otherDictionary(): TimbalaError {
-  return new TimbalaError('PEER_DICTIONARY', 'references are of an earlier head; definitions must be sent anew');
+  return new TimbalaError('PEER_DICTIONARY', 'references belong to an earlier head; definitions must be sent again');
 }
 
 /** Whether two lists without repetitions have the same elements. */

@@ -361,7 +361,7 @@ export class LogWriter {
   }
 
   #failSync(path: string, cause: unknown): TimbalaError {
-    const fatal = new TimbalaError('LOG_SYNC_FAILED', `${path} could not be synced; the process must end`, { cause });
+    const fatal = new TimbalaError('LOG_SYNC_FAILED', `${path} could not be synced; the process must exit`, { cause });
     this.#fatal = fatal;
     for (const { waiters } of this.#groups.splice(0)) for (const { reject } of waiters) reject(fatal);
     this.#options.onFatal(fatal);

@@ -275,7 +275,7 @@ export class Manifest {
     try {
       sync();
     } catch (cause) {
-      this.#fatal = new TimbalaError('MANIFEST_SYNC_FAILED', 'MANIFEST could not be synced; the process must end', {
+      this.#fatal = new TimbalaError('MANIFEST_SYNC_FAILED', 'MANIFEST could not be synced; the process must exit', {
         cause,
       });
       this.#options.onFatal(this.#fatal);

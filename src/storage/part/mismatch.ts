@@ -146,8 +146,8 @@ export class Attempts {
     if (!isRepeated || leftOut.length > 0) return;
     const remedy =
       plain.length > 0
-        ? 'it has passed with some series written plainly. This is a bug in Timbala; please report it'
-        : "the same has passed at the second attempt; check the machine's memory";
+        ? 'it passed verification with some series in a simpler encoding. This is a bug in Timbala; please report it'
+        : "it passed verification at the second attempt; check the machine's memory";
     log.warn('rewrite-recovered', { work, remedy });
   }
 }

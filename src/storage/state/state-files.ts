@@ -84,7 +84,7 @@ export class StateFiles {
     try {
       this.#disk.syncDirectory(path);
     } catch (cause) {
-      const fatal = new TimbalaError('STATE_SYNC_FAILED', `${path}/ could not be synced; the process must end`, {
+      const fatal = new TimbalaError('STATE_SYNC_FAILED', `${path}/ could not be synced; the process must exit`, {
         cause,
       });
       this.#onFatal(fatal);

@@ -38,8 +38,8 @@ export class StatusError extends Error {
     const advice = {
       // This is how Go's servers and nginx respond to a plain request on a port with TLS.
       400: isPlainHttp ? '; if it speaks HTTPS, set scheme: https, or use https:// in its URL' : '',
-      401: '; check the log-in',
-      403: '; check the log-in and its permissions',
+      401: '; check the credentials',
+      403: '; check the credentials and their permissions',
       404: '; check the path',
     }[status];
     super(`server returned HTTP status ${status}${advice ?? ''}`);
@@ -127,12 +127,14 @@ export class JobClient {
     const { clock, memoryBytes } = this.#ports;
     const bytesMax = Math.min(256 * mib, memoryBytes / 4);
     const late = new AbortController();
-    const timer = clock.setTimer(minuteMs, () => late.abort(new Error('no whole answer within a minute')));
+    const timer = clock.setTimer(minuteMs, () => late.abort(new Error('no complete response within a minute')));
     const pieces: Uint8Array[] = [];
     let sizeBytes = 0;
     const onData = (piece: Uint8Array): void => {
       if ((sizeBytes += piece.length) > bytesMax)
-        throw new Error(`the answer has more than ${Math.floor(bytesMax / mib)} MiB, the most for this node's memory`);
+        throw new Error(
+          `the response has more than ${Math.floor(bytesMax / mib)} MiB, which is the limit for this node's memory`,
+        );
       pieces.push(piece);
     };
     const signal = AbortSignal.any([stop, late.signal]);

@@ -74,7 +74,7 @@ export function consulSource(given: ConsulSettings, jobPath: string, ports: Sour
     const prefix = new URL(server).pathname.slice(1) || given.path_prefix;
     const url = new URL(`${`/${prefix}/v1/`.replaceAll(/\/+/g, '/')}${path}?${query}`, server);
     const parsed = shape.safeParse(await client.getJson(url, stop));
-    if (!parsed.success) throw new Error('the answer is not one of Consul; check server and path_prefix');
+    if (!parsed.success) throw new Error('the response is not from Consul; check server and path_prefix');
     return parsed.data;
   };
   const namesOf = async (stop: AbortSignal): Promise<string[]> => {

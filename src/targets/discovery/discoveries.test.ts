@@ -70,7 +70,7 @@ test('Consul is asked for named services directly, with the token of the environ
   bench.files['/token'] = 'second';
   await bench.run(minuteMs);
   assert.deepEqual(bench.instances, ['a:1', 'a:3']);
-  assert.match(bench.problems, /service Billing: the answer is not one of Consul/);
+  assert.match(bench.problems, /service Billing: the response is not from Consul/);
   assert.match([...asked].at(-1) ?? '', /^second /);
   await bench.run(1000, job({ token: 'own' }));
   assert.match([...asked].at(-1) ?? '', /^own /);
@@ -184,14 +184,14 @@ test('objects that do not fit fail their discovery, which names memory, spares t
     ...podsJob,
     static_configs: [{ targets: ['fixed'], labels: { __meta_kubernetes_pod_label_scrape: 'true' } }],
   });
-  assert.match(bench.problems, /pods of Kubernetes: .* of memory for discovery are not enough/);
+  assert.match(bench.problems, /pods of Kubernetes: .* of memory for service discovery are not enough/);
   assert.deepEqual([bench.instances, api.listsCount], [['fixed'], 1]);
   api.pods = pods(100);
   await bench.run(3 * minuteMs);
   assert.deepEqual([bench.instances, bench.problems], [['fixed', 'a:1'], '']);
   for (let index = 100; index < 300; index++) api.tell('ADDED', podOf(index, false));
   await bench.run(minuteMs);
-  assert.match(bench.problems, /memory for discovery/);
+  assert.match(bench.problems, /memory for service discovery/);
   assert.ok(bench.instances.length === 2 && bench.scraper.memory.usedBytes <= 200 * kib);
 });
 

@@ -20,7 +20,10 @@ export class DiscoveryMemory {
   }
 
   get shortage(): string {
-    return `the ${Math.floor(this.#bytesMax / mib)} MiB of memory for discovery are not enough; discover less, or raise --memory`;
+    return (
+      `the ${Math.floor(this.#bytesMax / mib)} MiB of memory for service discovery are ` +
+      'not enough; discover fewer targets, or raise --memory'
+    );
   }
 
   fits(bytes: number): boolean {

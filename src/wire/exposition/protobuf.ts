@@ -25,7 +25,7 @@ const metricBytesMax = 256 * kib;
 /** The kernel has begun. Yields after each sample. Throws TextProblem. */
 export function* readProtobuf(body: Uint8Array, samples: ExposedSamples): Steps<ExposedMetadata> {
   const metadata = new ExposedMetadata();
-  let place = 'the answer is not protobuf';
+  let place = 'the response is not protobuf';
   try {
     for (const reader = new ByteReader(body); reader.remaining > 0; yield) {
       const family = FieldReader.of(reader.bytes(reader.uvarint()));

@@ -51,7 +51,7 @@ export function* readTextLines(
   }
   if (comments.mistake) throw new TextProblem(comments.mistake.text);
   if (isOpenMetrics && !/(?:^|\n)# EOF\n?$/.test(text.toString('latin1', Math.max(0, text.length - 8))))
-    throw new TextProblem('the answer does not end with # EOF, as OpenMetrics must');
+    throw new TextProblem('the response does not end with # EOF, as OpenMetrics must');
   converter?.flush();
 }
 

@@ -174,7 +174,7 @@ export class SeriesWriter {
     this.#writtenBytes += body.length;
     if (this.#writtenBytes > this.#bytesMax) {
       const limit = Math.floor(this.#bytesMax / mib);
-      const remedy = 'send fewer data points at once; the collector has send_batch_max_size in its processor batch';
+      const remedy = "send fewer data points at once: set send_batch_max_size in the collector's batch processor";
       throw new TimbalaError('WIRE_TOO_LARGE', `the series of this request take more than ${limit} MiB; ${remedy}`);
     }
     this.#bodies.push(body);

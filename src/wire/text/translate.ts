@@ -44,7 +44,7 @@ export async function translateText(text: Uint8Array, terms: TextTerms, bytesMax
   const refuse = (line: number, what: string): TimbalaError =>
     new TimbalaError('TEXT_INVALID', `line ${line}: ${what}; nothing was stored`);
   if (text[0] === 0x1f && text[1] === 0x8b)
-    throw refuse(1, 'the text is packed; send gzip with Content-Encoding: gzip');
+    throw refuse(1, 'the text is compressed; send gzip with Content-Encoding: gzip');
   try {
     await readOpenMetrics(source, samples, { timeMs: terms.timeMs, escapes: 'keep' });
   } catch (error) {

@@ -147,7 +147,7 @@ export class ObjectWatch {
 
   #read(given: unknown): [key: string, object: HeldObject] {
     const parsed = objectKinds[this.order.kind].shape.safeParse(given);
-    if (!parsed.success) throw new Error('an object is not one of Kubernetes; check api_server');
+    if (!parsed.success) throw new Error('the response has an object that is not from Kubernetes; check api_server');
     const [key, object] = [objectKey(parsed.data.metadata), new HeldObject(parsed.data)];
     const known = this.objects?.get(key);
     return [key, known?.json === object.json ? known : object];
@@ -161,7 +161,7 @@ export class ObjectWatch {
       const url = await this.#urlOf({ limit: String(objectsPerPage), continue: partial.nextPage });
       const page = pageShape.safeParse(await this.#client.getJson(url, this.#stop.signal)).data;
       this.#stop.signal.throwIfAborted();
-      if (!page) throw new Error('the answer is not a list of objects; check api_server');
+      if (!page) throw new Error('the response is not a list of objects; check api_server');
       for (const item of page.items ?? []) {
         const [key, object] = this.#read(item);
         if (object !== this.objects?.get(key)) memory.take(partial, bytesOf(object));
@@ -228,7 +228,7 @@ export class ObjectWatch {
     const event = eventShape.safeParse(given).data;
     if (event?.type === 'ERROR') throw new StatusError(event.object.code ?? 500);
     const version = event?.object.metadata?.resourceVersion;
-    if (!event || !version) throw new Error('the answer is not a stream of events; check api_server');
+    if (!event || !version) throw new Error('the response is not a stream of events; check api_server');
     if (event.type !== 'BOOKMARK') this.#change(event.type === 'DELETED', ...this.#read(event.object));
     this.#version = version;
   }
