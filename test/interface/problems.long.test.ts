@@ -62,7 +62,8 @@ timbala:
   const { page } = site;
   const links = page.getByRole('navigation', { name: 'Pages' }).getByRole('link');
   await links.getByText('Settings').waitFor();
-  for (const link of await links.all()) {
+  // The manual is static, and has a bar of its own.
+  for (const link of await links.filter({ hasNotText: 'Docs' }).all()) {
     await link.click();
     await markOf(page, '2 problems').waitFor();
   }

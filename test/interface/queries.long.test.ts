@@ -61,7 +61,7 @@ test('a heavy query is found, and ended without a mouse', async (t) => {
     for (let refreshes = 0; refreshes < 2; refreshes++) await page.waitForResponse(/active_queries/);
     assert.equal(await focused(), 'Cancel');
     await page.keyboard.press('Enter');
-    assert.equal(await focused(), 'Really end?');
+    assert.equal(await focused(), 'Really cancel?');
     await site.takeScreenshot('queries-asking');
     await page.keyboard.press('Enter');
     const answer = await asked;
