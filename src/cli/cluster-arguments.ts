@@ -85,8 +85,7 @@ export function clusterHelp(action: ClusterAction | undefined): string {
   });
   const about =
     'Shows the cluster of a running node, or changes its members.\n\n' +
-    'Actions\n' +
-    `${rows.join('')}\n` +
+    `Actions\n${rows.join('')}\n` +
     'timbala help cluster ACTION explains an action and its own flags.';
   return commandHelp('timbala cluster ACTION [flags]', about, common);
 }

@@ -11,8 +11,7 @@ export interface LostCommand {
 export const parseLostCommand = parserOf<LostCommand>({
   usage: 'timbala lost list|give-up [flags]',
   about:
-    "list shows the data files that a running node or its cluster can't read: they are damaged, or the bucket has lost their " +
-    'objects.\n' +
+    "list shows the data files that a running node or its cluster can't read: they are damaged, or the bucket has lost their objects.\n" +
     'give-up removes them permanently, which ends the warnings. Try timbala restore first. See docs/operating/bucket.md.',
   options: { yes: ['', 'removes the files without asking'], 'http-addr': httpAddressOption },
   hasHelpWord: true,

@@ -186,7 +186,7 @@ test('origins are a regular expression, host names have no port, and the admin A
     () => parseConfig({ 'http-host-names': 'a:80' }, 'box'),
     /OPTION_INVALID: .*"a:80": expected host names/,
   );
-  assert.throws(() => parseConfig({ 'http-admin': 'false' }, 'box'), /OPTION_INVALID: .*expected on or off/);
+  assert.throws(() => parseConfig({ 'http-admin': 'closed' }, 'box'), /OPTION_INVALID: .*expected on or off/);
 });
 
 test('the error for a wrong URL does not show its password', () => {

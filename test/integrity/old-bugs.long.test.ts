@@ -39,7 +39,7 @@ for (const [name, samples, series] of [
     await world.clock.runUntil(world.storage.ingester.flushNow());
     assert.match(
       lines.join('\n'),
-      new RegExp(`^rewrite-mismatch .*series="${series}"[^]*^rewrite-recovered .*plainly`, 'm'),
+      new RegExp(`^rewrite-mismatch .*series="${series}"[^]*^rewrite-recovered .*simpler encoding`, 'm'),
     );
     assert.equal(world.storage.compactor.status().partSamplesCount, samples.length);
     assert.deepEqual(await readAll(world), modelOf(samples));

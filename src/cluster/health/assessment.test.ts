@@ -70,7 +70,7 @@ test('the tolerance names what stands against a further failure', () => {
     [look(3, {}), 'full', /^The cluster survives the loss of one node\.$/],
     [look(3, { c: away }), 'none', /^The cluster cannot lose another node: c does not respond\.$/],
     [look(3, { c: { presence: 'starting' } }), 'none', /c is replaying the WAL after a restart/],
-    [look(3, { c: { state: 'left', presence: undefined } }), 'limited', /too few/],
+    [look(3, { c: { state: 'left', presence: undefined } }), 'limited', /needs two nodes/],
     [look(3, {}, { ...lostStoreOfC, isHealed: true }), 'full', /^The cluster survives the loss of one node\.$/],
     [look(3, {}, lostStoreOfC), 'none', /^The cluster cannot lose a node: c is being rebuilt\.$/],
     [look(3, { a: { report: repairing } }, lostStoreOfC), 'none', /c is being rebuilt, about 4 min left\.$/],

@@ -85,8 +85,8 @@ test('a healthy node has no problems, and each problem has a remedy', () => {
     [{ queryWorkersDiedCount: 1 }, /once since the start/, /query-worker-died/],
     [
       { openPort: openPort({ cluster: undefined }, { host: '::', port: 1 }, undefined) },
-      /^There is no log-in/,
-      /^Name users/,
+      /^There is no authentication/,
+      /^Define users/,
     ],
   ];
   for (const [change, what, remedy] of cases) {
