@@ -199,7 +199,9 @@ test('a held backup, days that are carried over and a refused prune are problems
   assert.deepEqual(await members.pass(dayMs, /failed/), []);
   assert.match(
     problems(),
-    new RegExp(`2026-01-28 have vanished.*backup release .*--backup=${name}.*2026-01-26.*carried over.*stay.*locked`),
+    new RegExp(
+      `2026-01-28 have vanished.*backup release .*--backup=${name}.*2026-01-26.*carried over.*be pruned.*locked`,
+    ),
   );
   origin.fill([1]).unreadable = [];
   (clients[0] as SimObjectStore).onOperation = () => undefined;
