@@ -1,4 +1,5 @@
 // Prometheus's relabeling: steps that change a set of labels, or drop it.
+import { mib } from '../base/index.ts';
 import { compareUtf8, replacerOf } from '../model/index.ts';
 import type { Hashes } from '../ports/index.ts';
 import { patternOf } from './patterns.ts';
@@ -12,7 +13,7 @@ interface Relabeled<Self> {
   entries(): [string, string][];
 }
 
-/** Undefined: a step has dropped the labels. */
+/** Undefined: a step has dropped the labels. Throws if a label grows absurdly. */
 export type Relabeling = <Given extends Relabeled<Given>>(labels: Given) => Given | undefined;
 
 export function relabelingOf(steps: readonly RelabelStep[], hashes: Hashes): Relabeling {
@@ -24,11 +25,17 @@ export function relabelingOf(steps: readonly RelabelStep[], hashes: Hashes): Rel
 const recased = (text: string, change: (character: string) => string): string =>
   Array.from(text, (each) => (change(each).length === each.length ? change(each) : each)).join('');
 
+/** A few steps can multiply a value until it fills the heap. */
+function bounded(text: string): string {
+  if (text.length > mib) throw new Error('relabeling produces a value of more than 1 MiB');
+  return text;
+}
+
 export function relabelingOfStep(step: RelabelStep, hashes: Hashes): Relabeling {
   const { action, source_labels: sources, separator, target_label: target, modulus } = step;
   const { test, exec, names } = patternOf(step.regex);
   const valueOf = (labels: Relabeled<unknown>): string =>
-    sources.reduce((text, name, index) => (index > 0 ? text + separator : '') + labels.get(name), '');
+    bounded(sources.reduce((text, name, index) => (index > 0 ? text + separator : '') + labels.get(name), ''));
   const setting =
     (change: (value: string) => string): Relabeling =>
     (labels) =>
@@ -61,7 +68,7 @@ export function relabelingOfStep(step: RelabelStep, hashes: Hashes): Relabeling 
           .filter(([name]) => test(name))
           .sort(([a], [b]) => compareUtf8(a, b));
         return matching.reduce((all, [name, value]) => {
-          const other = nameOf(exec(name) ?? []);
+          const other = bounded(nameOf(exec(name) ?? []));
           return other ? all.with(other, value) : all;
         }, labels);
       };
@@ -71,7 +78,7 @@ export function relabelingOfStep(step: RelabelStep, hashes: Hashes): Relabeling 
       return (labels) => {
         const groups = exec(valueOf(labels));
         const name = groups && nameOf(groups);
-        return name ? labels.with(name, replace(groups)) : labels;
+        return name ? labels.with(bounded(name), bounded(replace(groups))) : labels;
       };
     }
   }

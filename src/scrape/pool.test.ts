@@ -34,3 +34,19 @@ test('the labels of a group are made once for all jobs, and only when it is new'
   await follow(bench, 'a b c', 'b c x');
   assert.deepEqual([mock.callCount(), counts()], [5, ['0 3', '1 2', '1 2']]);
 });
+
+test('steps that multiply a label fail their own target, and later changes apply', async () => {
+  const bench = new ScrapeBench();
+  const steps = Array.from({ length: 3 }, () => ({
+    source_labels: ['job'],
+    target_label: 'job',
+    replacement: '$1'.repeat(2000),
+  }));
+  const fixed = { static_configs: [{ targets: ['a'] }] };
+  await bench.run(minuteMs, { ...fixed, relabel_configs: steps });
+  assert.match(bench.problems, /more than 1 MiB/);
+  await bench.run(minuteMs, { ...fixed, metric_relabel_configs: steps });
+  assert.equal(bench.up().at(-1)?.value, 0);
+  await bench.run(minuteMs, fixed);
+  assert.equal(bench.up().at(-1)?.value, 1);
+});

@@ -1,6 +1,6 @@
 // Scraping on one node: follows the jobs and their discoveries, and keeps a run for each target.
 import { isDeepStrictEqual } from 'node:util';
-import { secondMs } from '../base/index.ts';
+import { reportIfBug, secondMs } from '../base/index.ts';
 import { Labels } from '../model/index.ts';
 import { sleep } from '../ports/index.ts';
 import type { ScrapePorts } from './contracts.ts';
@@ -104,7 +104,7 @@ export class Scraper {
   }
 
   #updateSoon(): Promise<void> {
-    if (!this.#isUpdateDue) this.#updated = this.#updated.then(() => this.#update());
+    if (!this.#isUpdateDue) this.#updated = this.#updated.catch(reportIfBug).then(() => this.#update());
     this.#isUpdateDue = true;
     return this.#updated;
   }

@@ -94,9 +94,9 @@ export class PreparedJob {
 
   targetOf(found: FoundTarget, origin: ScrapeTarget['origin']): ScrapeTarget | NoTarget {
     const draft = new LabelDraft(found, this.#defaults);
-    const dropping = this.targetSteps.findIndex((step) => !step(draft));
-    if (dropping >= 0) return dropping;
     try {
+      const dropping = this.targetSteps.findIndex((step) => !step(draft));
+      if (dropping >= 0) return dropping;
       return this.#checked(Labels.of(draft.entries(false)), origin);
     } catch (error) {
       reportIfBug(error);

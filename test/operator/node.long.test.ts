@@ -31,7 +31,8 @@ test('generated jobs and rules run, stay within their bounds, and outlast a star
     ...fixed,
     ...more,
   });
-  const toBank = [{ target_label: '__tenant__', replacement: 'bank' }];
+  // The name only appears when the step runs.
+  const toBank = [{ target_label: '__tenant__$1', replacement: 'bank' }];
   writeFileSync(keyFile, 'hush');
   mountConfig(
     folder,

@@ -95,7 +95,7 @@ export function jobAt(
   around: FilesAndChecks,
   tolerate: Tolerate,
 ): ScrapeJob {
-  const name = `job ${String(file.valueAt([...at, 'job_name']) || 'without a name')}`;
+  const name = `job ${anyText.safeParse(file.valueAt([...at, 'job_name'])).data || 'without a name'}`;
   const subjectOf = (names: readonly string[]): string =>
     [name, names.slice(at.length).join('.')].filter(Boolean).join(': ');
   const refuse: RefuseKeys = (keys, what) => {

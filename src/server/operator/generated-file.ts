@@ -14,7 +14,7 @@ import {
 } from '../../base/index.ts';
 import { demandRoomFor, type DocumentChange } from '../../documents/index.ts';
 import { anyText, ConfigFile, list } from '../../documents/yaml/index.ts';
-import { Labels } from '../../model/index.ts';
+import { Labels, tenantLabel } from '../../model/index.ts';
 import { documentsOfFiles, type GroupDefaults, type RuleFileText } from '../../rules/index.ts';
 import { globalKeys } from '../../rules/settings/index.ts';
 import { defaultsAt, jobAt, type ScrapeJob } from '../../scrape/settings/index.ts';
@@ -103,6 +103,14 @@ function jobOf(written: unknown, generatedIn: string, global: Parameters<typeof 
     const file = ConfigFile.of(withoutShards(written), titleOf(objectOfJob(name)));
     const job = jobAt(file, generatedPath, [], global, anyFiles, () => undefined);
     const patterns = job.file_sd_configs.flatMap(({ files }) => files).map((named) => beside(generatedPath, named));
+    // Matching more could take hours. Prometheus allows one *, too.
+    if (patterns.some((pattern) => /\*.*\*|\(/s.test(pattern)))
+      throw new Error('file_sd_configs: a pattern may have one * and no parentheses');
+    const labelNames = [
+      ...job.relabel_configs.map((step) => step.target_label),
+      ...job.static_configs.flatMap(({ labels }) => labels.map(([label]) => label)),
+    ];
+    if (labelNames.includes(tenantLabel)) throw new Error(`a generated job can't set ${tenantLabel}`);
     return { name, job: { ...job, generatedIn }, paths: [...paths, ...patterns] };
   } catch (error) {
     reportIfBug(error);
@@ -125,6 +133,20 @@ function contentOfJob(text: string): unknown {
 
 const contentOfPiece = remembering((yaml) => new ConfigFile(yaml, '', 'CONFIG_FILE').content);
 
+/** Throws if the text is not YAML that the Operator can have written. */
+function jobOfText(text: string, generatedIn: string, global: Parameters<typeof jobAt>[3]): ParsedJob {
+  const name = /^[- ] job_name: (.*)/m.exec(text)?.[1] ?? 'without a name';
+  if (text.length > jobLengthMax) return { name, mistake: `it is larger than ${jobLengthMax / mib} MiB; split it` };
+  if (/[\u2028\u2029]/.test(text))
+    return { name, mistake: 'it contains the line separator U+2028 or U+2029; remove that' };
+  try {
+    return jobOf(contentOfJob(text), generatedIn, global);
+  } catch (error) {
+    if (!/Merge sources|must be unique/.test(errorText(error))) throw error;
+    return { name, mistake: 'it has a duplicate key, or a key named <<' };
+  }
+}
+
 /** `jobTexts`: items of `scrape_configs` that were cut out of `yaml`. */
 function generatedOf(
   { folder, path, knownJobs }: PackedFile,
@@ -145,14 +167,7 @@ function generatedOf(
     const hash = hashText(JSON.stringify(global.defaults) + text);
     jobs.set(hash, knownJobs.has(hash) ? undefined : parse());
   };
-  const jobOfText = (text: string): ParsedJob =>
-    text.length > jobLengthMax
-      ? {
-          name: /^[- ] job_name: (.*)/m.exec(text)?.[1] ?? '',
-          mistake: `it has more than ${jobLengthMax / mib} MiB; split it`,
-        }
-      : jobOf(contentOfJob(text), folder, global);
-  for (const text of jobTexts) add(text, () => jobOfText(text));
+  for (const text of jobTexts) add(text, () => jobOfText(text, folder, global));
   for (const written of given.scrape_configs) add(JSON.stringify([written]), () => jobOf(written, folder, global));
   const { ofPod = [], common = [] } = Object.groupBy(given.global.external_labels, ([, value]) =>
     /\$[({]\w+[)}]/.test(value) ? 'ofPod' : 'common',
@@ -177,9 +192,10 @@ const tooManyJobs = (path: string): TimbalaError =>
  */
 function parseGenerated(packed: PackedFile): GeneratedFile {
   const yaml = unpacked(packed);
-  const sections = yaml.split(/(?<=\n)(?=\w)/);
+  // For the Operator's YAML library, two further characters end a line.
+  const sections = yaml.split(/(?<=[\n\u2028\u2029])(?=\w)/);
   const ofJobs = sections.findIndex((section) => section.startsWith('scrape_configs:\n- '));
-  const [heading, ...jobTexts] = sections[ofJobs]?.split(/(?<=\n)(?=- )/) ?? [];
+  const [heading, ...jobTexts] = sections[ofJobs]?.split(/(?<=[\n\u2028\u2029])(?=- )/) ?? [];
   if (jobTexts.length > jobsMax) throw tooManyJobs(packed.path);
   try {
     if (heading) return generatedOf(packed, sections.with(ofJobs, heading).join(''), jobTexts);

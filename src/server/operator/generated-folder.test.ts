@@ -44,6 +44,8 @@ test('a bad job is named by its object, and the others stay', async () => {
     [{ relabel_configs: [{ regex: '(', action: 'keep' }] }, /missing closing/],
     [{ scrape_timeout: '1h' }, /longer than scrape_interval/],
     [{ metrics_path: 'x'.repeat(mib) }, /split it/],
+    [{ file_sd_configs: [{ files: ['../certs/*?*?*.json'] }] }, /may have one/],
+    [{ relabel_configs: [{ target_label: '__tenant__' }] }, /can't set __tenant__/],
   ] as const;
   for (const [bad, reason] of cases) {
     const { jobs, problems } = await open().read({ scrape_configs: [job('a'), job('b', bad), job('c')] });
@@ -51,6 +53,20 @@ test('a bad job is named by its object, and the others stay', async () => {
     assert.match(problems, /^PodMonitor shop\/b is left out: .*$/);
     assert.match(problems, reason);
   }
+});
+
+test('odd YAML that one object can cause concerns only its job', async () => {
+  for (const odd of ['  params:\n    <<:\n    - v\n', '  metrics_path: |\n    a\n    b\u2028']) {
+    const { jobs, problems } = await open().read(
+      `scrape_configs:\n- job_name: probe/shop/odd\n${odd}- job_name: next\n`,
+    );
+    assert.deepEqual(
+      jobs.map(({ job_name: name }) => name),
+      ['next'],
+    );
+    assert.match(problems, /^Probe shop\/odd is left out/);
+  }
+  assert.match((await open().read({ scrape_configs: [{ job_name: { toString: 'a' } }] })).problems, /needs a name/);
 });
 
 test('the steps for shards and zones go, so that the targets of all shards stay', async () => {

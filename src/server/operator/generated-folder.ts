@@ -153,6 +153,8 @@ export class GeneratedFolder {
         rules.set(name, await groups);
       } catch (error) {
         reportIfBug(error);
+        // A worker that has died says nothing lasting about the file.
+        if (hasCode(error, 'RPC_CLOSED')) this.#ruleFiles.delete(name);
         rules.set(name, undefined);
         rejected.push(rejectedRules(name, errorText(error)));
       }

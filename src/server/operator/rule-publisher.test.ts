@@ -58,8 +58,16 @@ test('a member that lags takes nothing back, also when it publishes another file
   const { mount } = cluster();
   await mount('abc', { x: 'x1', y: 'y1' }, 20 * minuteMs);
   assert.equal(await mount('a', { x: 'x2', y: 'y1', z: 'z1' }, 2 * minuteMs), 'x2 y1 z1');
-  assert.equal(await mount('b', { x: 'x1' }, minuteMs), 'x2 z1');
+  assert.equal(await mount('bc', { x: 'x1' }, minuteMs), 'x2 z1');
   assert.equal(await mount('abc', { x: 'x2', z: 'z1' }, 20 * minuteMs), 'x2 z1');
+});
+
+test('one member neither removes the files that others have, nor puts a late edit over a newer one', async () => {
+  const { mount } = cluster();
+  await mount('abc', { x: 'x1', y: 'y1' });
+  assert.equal(await mount('c', {}, 4 * minuteMs), 'x1 y1');
+  await mount('a', { x: 'x3', y: 'y1' });
+  assert.equal(await mount('c', { x: 'x2' }, minuteMs), 'x3 y1');
 });
 
 test('what only a member that has died has seen is taken back by the majority after five minutes', async () => {

@@ -55,7 +55,7 @@ export class RulePublisher {
   /** The files for which the documents have no room. */
   unfitting: readonly string[] = [];
   /** By file: what this node has and what is in force, and since when. The time is monotonic. */
-  differences = new Map<string, { readonly state: string; readonly sinceMs: number }>();
+  differences = new Map<string, { readonly own: string; readonly theirs: string; readonly sinceMs: number }>();
   readonly #options: PublisherOptions;
   #files: GeneratedRules = new Map();
   #turns: Promise<void> = Promise.resolve();
@@ -112,35 +112,38 @@ export class RulePublisher {
     for (const file of new Set([...inForce.keys(), ...this.#files.keys()])) {
       const [own, theirs] = [this.hashes === 'off' ? '' : hashIn(this.hashes, file), hashOf(inForce.get(file))];
       if (own === null || own === theirs) continue;
-      const [state, known] = [`${own} ${theirs}`, before.get(file)];
+      const known = before.get(file);
       this.differences.set(
         file,
-        known?.state === state ? known : { state, sinceMs: this.#options.clock.monotonicMs() },
+        known?.own === own && known.theirs === theirs
+          ? known
+          : { own, theirs, sinceMs: this.#options.clock.monotonicMs() },
       );
     }
     this.unfitting = this.unfitting.filter((file) => this.differences.has(file));
   }
 
-  /** Files move between ConfigMaps, and may be in neither for a moment. But an object that was made again has a new file at once. */
-  #mayReturn(file: string, awayMs: number): boolean {
+  /** An object that was made again has a new file, and is not away. */
+  #isAway(file: string): boolean {
     const { name } = objectOfRuleFile(file);
-    if (this.#files.keys().some((other) => objectOfRuleFile(other).name === name)) return false;
-    return awayMs < (this.#files.size === 0 ? allAwayMsMax : awayMsMax);
+    return !this.#files.keys().some((other) => objectOfRuleFile(other).name === name);
   }
 
   #dueAmong(seen: FileHashes, { replies, unheard }: Gathered<FileHashes>): string[] {
     const othersCount = replies.length + unheard.length;
-    const isDue = (file: string, lastedMs: number): boolean => {
+    const due = this.differences.entries().filter(([file, { own, theirs, sinceMs }]) => {
       if (this.hashes === 'off') return replies.filter(([, hashes]) => hashes === 'off').length === othersCount;
-      if (this.#mayReturn(file, lastedMs)) return false;
-      const own = hashIn(this.hashes, file);
-      const agreeingCount = 1 + replies.filter(([, hashes]) => hashIn(hashes, file) === own).length;
-      return (
-        othersCount === 0 || hashIn(seen, file) !== own || (lastedMs >= settleMs && 2 * agreeingCount > othersCount + 1)
-      );
-    };
-    const nowMs = this.#options.clock.monotonicMs();
-    return [...this.differences].flatMap(([file, { sinceMs }]) => (isDue(file, nowMs - sinceMs) ? file : []));
+      const lastedMs = this.#options.clock.monotonicMs() - sinceMs;
+      const countOf = (hash: string): number => replies.filter(([, hashes]) => hashIn(hashes, file) === hash).length;
+      const isOutvoted = 1 + countOf(own) <= countOf(theirs);
+      // Files move between ConfigMaps, and a kubelet may look while one is in neither.
+      if (this.#isAway(file) && (isOutvoted || lastedMs < (this.#files.size === 0 ? allAwayMsMax : awayMsMax)))
+        return false;
+      // If another member has changed the file meanwhile, this one's change may be the older.
+      const isNews = hashIn(seen, file) !== own && (hashIn(seen, file) === theirs || !isOutvoted);
+      return othersCount === 0 || isNews || (lastedMs >= settleMs && 2 * (1 + countOf(own)) > othersCount + 1);
+    });
+    return Array.from(due, ([file]) => file);
   }
 
   /** Resolves to the hindrance. */
