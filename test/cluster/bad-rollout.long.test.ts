@@ -75,7 +75,7 @@ suite('a member that is restarted with other keys', { skip }, () => {
       }, 'it says why it is not ready');
       await says(node, reason);
       for (const asked of [healthy, node]) {
-        await says(asked, /certificate.*--peer-tls-cert and --peer-tls-ca/);
+        await says(asked, /[Cc]ertificate.*--peer-tls-cert and --peer-tls-ca/);
         assert.doesNotMatch(await statusAt(asked), /remove/i);
       }
       assert.match(await readiness(node), /^503/);
