@@ -66,6 +66,7 @@ function helpAbout(topic: string): HelpCommand {
 function commandAdvice(word: string): string {
   const names = Object.keys(commands);
   if (['serve', 'server', 'start', 'run'].includes(word)) return 'to run a node, leave out the command';
+  if (word === 'check' || word === 'test') return 'did you mean config check, rules check or rules test?';
   if (word === 'version') return 'did you mean --version?';
   const near = clusterActions.some((action) => action === word)
     ? `cluster ${word}`

@@ -145,3 +145,14 @@ test('a file whose bucket cannot be opened changes nothing else', async (t) => {
   await until(async () => (await node.get<unknown[]>('series?match[]=up')).length > 0, 'it has its own metrics');
   assert.match(await (await fetch(`${node.url}/federate?match[]=up`)).text(), /label="first"/);
 });
+
+test("a first start in a Prometheus's data directory is refused, but a node that is already there goes on", async (t) => {
+  const earlier = await start(t, 'global: {store_external_labels: false}');
+  assert.match(await earlier.problems(), /belongs below timbala/);
+  await earlier.close();
+  const foreign = new SimDisk();
+  for (const disk of [foreign, earlier.disk]) for (const name of ['wal', 'chunks_head']) disk.makeDirectory(name);
+  await assert.rejects(start(t, undefined, {}, foreign), /data directory of a Prometheus/);
+  assert.equal(foreign.list('.').length, 2);
+  await start(t, undefined, {}, earlier.disk);
+});

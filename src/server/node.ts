@@ -36,13 +36,24 @@ const lockPath = 'lock';
 /** This file exists if the directory has ever belonged to a cluster member (docs/formats/state.md). */
 const clusterRecordPath = 'cluster/record';
 
-/** Throws DIRECTORY_LOCKED, CLUSTER_EXPECTED, HTTP_BIND_FAILED, and the errors of storage when it opens. */
+/** Throws OPTION_INVALID, DIRECTORY_LOCKED, CLUSTER_EXPECTED, HTTP_BIND_FAILED, and the errors of storage when it opens. */
 export async function startNode(
   config: NodeConfig,
   modules: NodeModules,
   ports: NodePorts,
   facts: NodeFacts,
 ): Promise<StartedNode> {
+  // Both programs default to ./data, and removing "the old files" later would destroy the node's. A node that is already there goes on.
+  if (
+    ['wal', 'chunks_head'].every((name) => ports.disk.exists(name)) &&
+    !['MANIFEST', 'log'].some((name) => ports.disk.exists(name))
+  ) {
+    const remedy = `Choose a new --data-directory, and then run timbala import ${config.dataDirectory} to keep the history`;
+    throw new TimbalaError(
+      'OPTION_INVALID',
+      `${config.dataDirectory} is the data directory of a Prometheus. ${remedy}`,
+    );
+  }
   const lock = ports.disk.lock(lockPath);
   let node: Node;
   try {

@@ -468,7 +468,7 @@ export const options = {
     schema: word.transform(parseProcessors),
     placeholder: 'NUMBER',
     defaultText: '',
-    help: 'number of CPUs that the node may use; by default the limit of its container, or all CPUs of the machine',
+    help: 'number of CPUs to size thread pools for; by default the limit of its container, or all CPUs of the machine',
   },
   lanes: {
     group: 'process',

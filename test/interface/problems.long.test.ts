@@ -139,7 +139,7 @@ test('the mark tells of the refused file of another member, and of a member that
   const [a, b, c] = nodes as [LocalNode, LocalNode, LocalNode];
   const site = await WatchedPage.open(browser, `${a.url}/status`);
   const { page } = site;
-  await page.getByText('Nothing is wrong.').waitFor();
+  await page.getByText('Timbala itself has no problems.').waitFor();
   assert.equal(await markOf(page).count(), 0);
 
   await setLimits(nodes, 'metrics: {probe: 1000}', 1000);

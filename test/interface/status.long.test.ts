@@ -24,7 +24,7 @@ test('a node tells what is wrong and how to mend it, and its options, those that
     well = await startTimbala({ directory: join(directory, 'well'), extraArguments: ['--memory=2GiB'] });
     const site = await WatchedPage.open(browser, `${well.url}/flags`);
     const { page } = site;
-    await page.getByText('Nothing is wrong.').waitFor();
+    await page.getByText('Timbala itself has no problems.').waitFor();
     assert.equal(new URL(page.url()).pathname, '/status');
     const changed = page.getByRole('table', { name: 'Flags that differ from their defaults' });
     await changed.getByRole('row', { name: '--memory 2GiB' }).waitFor();

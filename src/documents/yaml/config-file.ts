@@ -187,7 +187,8 @@ export class ConfigFile {
 /** A quote or a bracket that is never closed makes all that follows wrong. The mistake is where it opens. */
 function firstMistakeOf(document: Document): { readonly offset: number; readonly message: string } | undefined {
   const [first] = document.errors;
-  let mistake = first && { offset: first.pos[0], message: first.message };
+  const advice = first?.code === 'DUPLICATE_KEY' ? '; merge this entry with the earlier one of its name' : '';
+  let mistake = first && { offset: first.pos[0], message: first.message + advice };
   const unclosed = document.errors.find(({ message }) => /^Missing closing|^Flow .* end with a/.test(message));
   if (!first || !unclosed) return mistake;
   const isQuote = unclosed.message.startsWith('Missing');

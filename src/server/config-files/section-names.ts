@@ -25,6 +25,7 @@ export function unknownKeysIn(file: ConfigFile): TimbalaError[] {
   const adviceFor = (name: string, known: readonly string[]): string => {
     if (top.includes(name)) return 'it belongs at the top, so remove its indentation';
     if (global.includes(name)) return 'it belongs below global';
+    if (ownSections.includes(name)) return 'it belongs below timbala';
     const near = nearName(name, known);
     return near
       ? `write ${near}`

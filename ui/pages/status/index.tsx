@@ -73,7 +73,7 @@ function Problems() {
       {page.problems.length === 0 && (
         <p class="status-well" role="status">
           <span aria-hidden="true">✓</span>
-          {isWhole ? 'Nothing is wrong.' : 'No problem is known.'}
+          {isWhole ? 'Timbala itself has no problems.' : 'No problem is known.'}
         </p>
       )}
       {earlierNodes.length > 0 && (
