@@ -71,6 +71,7 @@ test('every metric of a node is explained to operators', () => {
     'scrape/metrics.ts',
     'metrics/thread-metrics.ts',
     'rules/metrics.ts',
+    'operator/service.ts',
     'limits/series-service.ts',
   ];
   const metrics = files.map((file) => readFileSync(join(repositoryRoot, 'src/server', file), 'utf8')).join('');
