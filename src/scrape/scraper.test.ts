@@ -321,3 +321,19 @@ test('on members with different hosts, a target on loopback gets the name of its
     assert.deepEqual(bench.instances, [expected, 'localhost.example:1']);
   }
 });
+
+test('a member that stops goes on scraping until one that has just restarted can take over', async () => {
+  for (const life of ['same', 'new']) {
+    const bench = new ScrapeBench(64 * mib, ['a:1', 'a:2']);
+    const hear = (told: string): void =>
+      bench.scraper.hear('a:2', JSON.stringify({ jobs: [], dates: bench.scraper.watch.dates, life: told, notes: [] }));
+    hear('same');
+    await bench.run(minuteMs, fixed(...Array.from({ length: 20 }, (_, index) => `t${index}`)));
+    hear(life);
+    const stopMs = bench.world.clock.nowMs();
+    void bench.scraper.stop();
+    await bench.run(minuteMs);
+    const lastMs = Math.max(...bench.stored.map(({ timeMs }) => timeMs)) - stopMs;
+    assert.ok(life === 'new' ? lastMs > 5000 && lastMs < 8000 : lastMs <= 0, `${life}: ${lastMs}`);
+  }
+});

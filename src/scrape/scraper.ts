@@ -160,9 +160,10 @@ export class Scraper {
     return run;
   }
 
-  /** Hands all targets to the other members at once, and finishes the scrapes that are under way. */
+  /** Hands all targets to the other members as soon as they can take them, and finishes the scrapes that are under way. */
   async stop(): Promise<void> {
     const { clock, team, counts, outbox } = this.context;
+    if (team.coveringMs > 0) await sleep(clock, team.coveringMs);
     this.context.isStopping = true;
     this.#discoveries.keepOnly([]);
     this.watch.stop();

@@ -48,6 +48,9 @@ type Ports = Pick<ScrapePorts, 'clock' | 'log' | 'members' | 'random'>;
 
 const hostOf = (member: string): string => member.replace(loopbackHost, 'localhost').replace(/:\d+$/, '');
 
+/** A member that starts leaves out one and a half turns, and the last owner steps in after two more. The rest is a margin. */
+const coveringTurns = 3.75;
+
 export class ScrapeTeam {
   readonly clock: TeamClock;
   /** The other members. */
@@ -67,6 +70,8 @@ export class ScrapeTeam {
   #timer: Timer | undefined;
   #dueMs = Infinity;
   #stalledMs = 0;
+  /** When another member was last heard with a new process. Monotonic. */
+  #restartMs = -Infinity;
 
   constructor(ports: Ports, listener: TeamListener) {
     this.#ports = ports;
@@ -97,6 +102,11 @@ export class ScrapeTeam {
   get stalledMs(): number {
     const lateMs = this.#ports.clock.monotonicMs() - this.#dueMs;
     return this.#stalledMs + (lateMs > stallMsMin ? lateMs : 0);
+  }
+
+  /** For how long this node may still have to step in for a member that has restarted. */
+  get coveringMs(): number {
+    return this.#restartMs + coveringTurns * 2 * this.#beatMs - this.#ports.clock.monotonicMs();
   }
 
   /** Learns the members and their time. Never rejects. */
@@ -158,6 +168,7 @@ export class ScrapeTeam {
 
   hear(from: string, text: string): void {
     const { jobs, dates, life, notes } = JSON.parse(text) as Message;
+    if ((this.heard.get(from)?.life ?? life) !== life) this.#restartMs = this.#ports.clock.monotonicMs();
     this.heard.set(from, { atMs: this.#ports.clock.monotonicMs(), jobs: new Map(jobs), dates, life });
     for (const [id, ...note] of notes) this.#listener.onNote(from, id, note);
   }

@@ -69,8 +69,8 @@ const targetsQuestion = {
 
 const alone = { hash: 'alone', self: '', orders: [['']] };
 const noReport = '{"rows":[],"warnings":[]}';
-/** A little longer than the worker waits for its scrapes. */
-const stopMsMax = 12 * secondMs;
+/** A little longer than the worker waits for other members and for its scrapes. */
+const stopMsMax = 20 * secondMs;
 /** A second death within this time is a problem. */
 const deathsMs = 10 * minuteMs;
 /** A new file does not reach all members at once. */
