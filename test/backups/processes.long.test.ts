@@ -95,7 +95,7 @@ test('three nodes are saved under load, after one of them was killed', async (t)
     await loading;
   }
   assert.ok(roundsMs.length > underLoad.roundsCount, 'writes go on meanwhile');
-  expected = await readHours(url);
+  expected = await readHours(urlOf(cluster, 1));
   await save(urlOf(cluster, 1));
   await assertSame(place, url);
   await cluster.kill();

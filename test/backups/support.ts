@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { dayMs, hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { staleMarkerHigh, staleMarkerLow } from '../../src/model/index.ts';
 import { countingHistograms } from '../fixtures/model/histograms.ts';
-import { postWrite, writeHeaders } from '../fixtures/server/node.ts';
+import { postWrite, until, writeHeaders } from '../fixtures/server/node.ts';
 import {
   encodeExemplarMessage,
   encodeHistogramMessage,
@@ -136,7 +137,9 @@ export async function readHour(url: string, startMs: number): Promise<unknown[][
     answers.map(({ length }) => length),
     answers.map(() => shopsCount),
   );
-  const { data } = await new PrometheusApi(url).get('metadata', { metric: 'shop_heat' });
-  assert.deepEqual(data, { shop_heat: [{ type: 'gauge', help: 'How warm.', unit: 'celsius' }] });
+  const metadata = async () => (await new PrometheusApi(url).get('metadata', { metric: 'shop_heat' })).data;
+  // Members fetch it from each other in the background.
+  await until(async () => !isDeepStrictEqual(await metadata(), {}), 'the node has the metadata');
+  assert.deepEqual(await metadata(), { shop_heat: [{ type: 'gauge', help: 'How warm.', unit: 'celsius' }] });
   return answers;
 }
