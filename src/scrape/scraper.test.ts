@@ -328,7 +328,9 @@ test('a member that stops goes on scraping until one that has just restarted can
     const hear = (told: string): void =>
       bench.scraper.hear('a:2', JSON.stringify({ jobs: [], dates: bench.scraper.watch.dates, life: told, notes: [] }));
     hear('same');
-    await bench.run(minuteMs, fixed(...Array.from({ length: 20 }, (_, index) => `t${index}`)));
+    // The longest interval decides.
+    const groups = [{ targets: ['slow'] }, { targets: ['fast'], labels: { __scrape_interval__: '1s' } }];
+    await bench.run(minuteMs, { scrape_timeout: '1s', static_configs: groups });
     hear(life);
     const stopMs = bench.world.clock.nowMs();
     void bench.scraper.stop();

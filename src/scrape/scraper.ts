@@ -163,7 +163,9 @@ export class Scraper {
   /** Hands all targets to the other members as soon as they can take them, and finishes the scrapes that are under way. */
   async stop(): Promise<void> {
     const { clock, team, counts, outbox } = this.context;
-    if (team.coveringMs > 0) await sleep(clock, team.coveringMs);
+    const longestMs = this.runs.values().reduce((longest, { target }) => Math.max(longest, target.intervalMs), 0);
+    const coveringMs = team.coveringMs(longestMs);
+    if (coveringMs > 0) await sleep(clock, coveringMs);
     this.context.isStopping = true;
     this.#discoveries.keepOnly([]);
     this.watch.stop();

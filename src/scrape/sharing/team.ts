@@ -104,9 +104,9 @@ export class ScrapeTeam {
     return this.#stalledMs + (lateMs > stallMsMin ? lateMs : 0);
   }
 
-  /** For how long this node may still have to step in for a member that has restarted. */
-  get coveringMs(): number {
-    return this.#restartMs + coveringTurns * 2 * this.#beatMs - this.#ports.clock.monotonicMs();
+  /** For how long this node may still have to step in for a member that has restarted, at a target with this interval. */
+  coveringMs(intervalMs: number): number {
+    return this.#restartMs + coveringTurns * turnMsOf(intervalMs) - this.#ports.clock.monotonicMs();
   }
 
   /** Learns the members and their time. Never rejects. */
