@@ -22,6 +22,9 @@ export function hasCode(error: unknown, ...codes: readonly (ErrorCode | SystemCo
   return typeof error === 'object' && error !== null && 'code' in error && codes.includes(error.code as ErrorCode);
 }
 
+/** The node is stopping, or a thread has died and its owner has logged that. So work that it interrupts needs no warning. */
+export const isInterruption = (error: unknown): boolean => hasCode(error, 'RPC_CLOSED', 'STORAGE_CLOSED');
+
 /** The text of anything that was thrown. */
 export function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);

@@ -4,7 +4,7 @@ export { failTestUnlessPlanted, fallBackTo, isBug, onBug, reportIfBug, settleAll
 export { ByteReader, ByteWriter, compareBytes, signed, utf8Text } from './bytes.ts';
 export { editDistance, nearName } from './edit-distance.ts';
 export type { ErrorCode, SystemCode } from './error-codes.ts';
-export { codeOf, errorMessage, errorText, hasCode, receivedCode, TimbalaError } from './errors.ts';
+export { codeOf, errorMessage, errorText, hasCode, isInterruption, receivedCode, TimbalaError } from './errors.ts';
 export { hashBytes, hashText } from './hash.ts';
 export { addPartition, holdsPartition, partitionsBytes, partitionsCount, windowMs } from './partitions.ts';
 export { beside } from './paths.ts';

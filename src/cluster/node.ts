@@ -1,6 +1,6 @@
 // One node of a cluster: its state, its part in every protocol, and how it founds, joins, rejoins and leaves a cluster.
 // Everything outside is a port, so that the simulator runs whole clusters in one thread.
-import { errorMessage, reportIfBug, secondMs, type Span, TimbalaError } from '../base/index.ts';
+import { errorMessage, isInterruption, reportIfBug, secondMs, type Span, TimbalaError } from '../base/index.ts';
 import { onNextTick, type Random, type Timer } from '../ports/index.ts';
 import { MemberForLimits } from './active-series.ts';
 import { MemberForBackups } from './backups.ts';
@@ -199,7 +199,7 @@ export class ClusterNode {
     node.#run();
     void node.#finishStart().catch((error: unknown) => {
       reportIfBug(error);
-      ports.log.error('replay-failed', { reason: errorMessage(error) });
+      if (!isInterruption(error)) ports.log.error('replay-failed', { reason: errorMessage(error) });
     });
     return node;
   }

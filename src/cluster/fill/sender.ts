@@ -1,6 +1,6 @@
 // The sender's side of filling: offers what this node has, makes the pieces that others ask for, and gives out their chunks at
 // the limited rate of copies. A piece is given up when its receiver has not asked about it for a while.
-import { errorMessage, mib, reportIfBug, TimbalaError } from '../../base/index.ts';
+import { errorMessage, isInterruption, mib, reportIfBug, TimbalaError } from '../../base/index.ts';
 import { type Timer, waitAtMost } from '../../ports/index.ts';
 import type { NodeName, OutgoingPiece } from '../contracts.ts';
 import type { FilledPartitions } from './filled.ts';
@@ -110,7 +110,7 @@ export class PieceSender {
     const piece = await job?.piece.catch(reportIfBug);
     await piece?.release().catch((error: unknown) => {
       reportIfBug(error);
-      this.#context.state.log.warn('piece-not-removed', { reason: errorMessage(error) });
+      if (!isInterruption(error)) this.#context.state.log.warn('piece-not-removed', { reason: errorMessage(error) });
     });
   }
 }

@@ -2,7 +2,7 @@
 // forgets deletes when all that they hide is gone, and writes the effect of a limit in bytes into the cluster state. When a
 // leaving node has no samples left, it becomes `left`.
 import type { PastRetention } from '../../model/index.ts';
-import { dayMs, errorMessage, reportIfBug, windowMs } from '../../base/index.ts';
+import { dayMs, errorMessage, isInterruption, reportIfBug, windowMs } from '../../base/index.ts';
 import { onNextTick, type Timer } from '../../ports/index.ts';
 import { windowStartOf } from '../contracts.ts';
 import type { NodeState } from '../node-state.ts';
@@ -34,7 +34,7 @@ export class Dropper {
       void this.#turn()
         .catch((error: unknown) => {
           reportIfBug(error);
-          this.#state.log.warn('drop-failed', { reason: errorMessage(error) });
+          if (!isInterruption(error)) this.#state.log.warn('drop-failed', { reason: errorMessage(error) });
         })
         .finally(() => {
           if (!this.#isStopped) this.start();

@@ -25,3 +25,20 @@ test('if an owner misses the deadline, the daily comparison asks about fewer par
   }
   assert.ok(comparedCount > 0.7 * heldCount, `${comparedCount} partitions in a day`);
 });
+
+test('the daily comparison warns of an owner with a bad disk, and not of one that is stopping', async (context) => {
+  const owners = await TestOwners.start(['a', 'b', 'c'], { auditPeriodMs: dayMs, repairBackoffMs: 1 });
+  const a = owners.get('a');
+  a.state.held.add(0);
+  const warn = context.mock.method(a.state.log, 'warn', () => {});
+  const check = context.mock.method(OwnerSession.prototype, 'check');
+  const auditor = new Auditor(a.context, new Backoff(a.state.clock, 1, () => undefined), () => 0);
+  for (const code of ['STORAGE_CLOSED', 'RPC_CLOSED', 'DISK_IO'] as const) {
+    check.mock.mockImplementation(() => Promise.reject(new TimbalaError(code, 'planted')));
+    for (let turn = 0; turn < 3; turn++) {
+      owners.world.run(dayMs);
+      await owners.settled(auditor.turn());
+    }
+    assert.equal(warn.mock.callCount() > 0, code === 'DISK_IO', code);
+  }
+});

@@ -1,6 +1,6 @@
 // Compares partitions without marks: the totals of every owned partition once in a period, with a random owner. A difference
 // (damaged bits, a bug) becomes a mark. Open windows are left out, because writes in progress always make them differ.
-import { errorMessage, hasCode, reportIfBug } from '../../base/index.ts';
+import { errorMessage, hasCode, isInterruption, reportIfBug } from '../../base/index.ts';
 import { digestsMax, type NodeName, windowStartOf } from '../contracts.ts';
 import type { Backoff } from './backoff.ts';
 import { isExpected } from './failures.ts';
@@ -49,7 +49,8 @@ export class Auditor {
         reportIfBug(error);
         if (hasCode(error, 'PEER_TIMEOUT')) this.#countMax = Math.ceil(count / 2);
         this.#backoff.failed(owner, error);
-        state.log[isExpected(error) ? 'debug' : 'warn']('audit-failed', { owner, reason: errorMessage(error) });
+        const level = isExpected(error) || isInterruption(error) ? 'debug' : 'warn';
+        state.log[level]('audit-failed', { owner, reason: errorMessage(error) });
       }
     }
   }

@@ -38,3 +38,18 @@ test('timeouts last only while no comparison with that owner succeeds', async ()
   }
   assert.deepEqual(failures.lasting(), [{ owner: 'b', reason: error.message }]);
 });
+
+test('a stop that interrupts repair is no warning, but a thread that keeps dying is a lasting failure', async () => {
+  const clock = new SimClock(0);
+  const warnings: string[] = [];
+  const failures = new RepairFailures(clock, { ...silentLog, warn: (event) => void warnings.push(event) });
+  const error = new TimbalaError('RPC_CLOSED', 'the replica worker has ended');
+  failures.note(undefined, error);
+  assert.equal(warnings.length, 0);
+  for (let minute = 0; minute < 5; minute++) {
+    await clock.advance(minuteMs);
+    failures.note(undefined, error);
+  }
+  assert.equal(warnings.length, 5);
+  assert.deepEqual(failures.lasting(), [{ owner: undefined, reason: error.message }]);
+});

@@ -2,7 +2,7 @@
 //
 // A success does not end a failure, because one partition may fail again and again between others that don't. It only ends timeouts,
 // which are usual under load: repair then asks for less at once.
-import { errorMessage, hasCode, minuteMs } from '../../base/index.ts';
+import { errorMessage, hasCode, isInterruption, minuteMs } from '../../base/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
 import type { NodeName } from '../contracts.ts';
 import { isAbsence } from '../hello.ts';
@@ -46,8 +46,8 @@ export class RepairFailures {
     const isTimeout = hasCode(error, 'PEER_TIMEOUT');
     if (isExpected(error) && !isTimeout) return;
     const nowMs = this.#clock.monotonicMs();
-    // An owner that is stopping may answer with any error, once.
-    const loggedMs = owner === undefined ? -Infinity : nowMs;
+    // An owner that is stopping may answer with any error, once. Interruptions count too if they repeat.
+    const loggedMs = owner === undefined && !isInterruption(error) ? -Infinity : nowMs;
     const before = this.#current().get(owner);
     if (isTimeout && before && !before.isTimeout) return;
     const run = { firstMs: nowMs, loggedMs, ...before, reason, isTimeout, lastMs: nowMs };

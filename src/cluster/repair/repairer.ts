@@ -5,7 +5,7 @@
 // An owner that does not respond delays no other: the next batch goes to the others, while the loop still waits for this one.
 // One owner gets questions about one batch at a time.
 import type { Digest, Extent } from '../../model/index.ts';
-import { errorMessage, hasCode, reportIfBug, windowMs } from '../../base/index.ts';
+import { errorMessage, hasCode, isInterruption, reportIfBug, windowMs } from '../../base/index.ts';
 import { onNextTick, type Timer } from '../../ports/index.ts';
 import { allFingerprints, digestsMax, type NodeName, type Scope, windowStartOf } from '../contracts.ts';
 import type { OwnerToken } from '../decisions.ts';
@@ -134,7 +134,7 @@ export class Repairer {
       await this.#auditor.turn();
     } catch (error) {
       reportIfBug(error);
-      this.#context.state.log.warn('audit-failed', { reason: errorMessage(error) });
+      if (!isInterruption(error)) this.#context.state.log.warn('audit-failed', { reason: errorMessage(error) });
     } finally {
       this.#isAuditing = false;
     }

@@ -1,6 +1,6 @@
 // The jobs that runners have on this node. Each has a piece in the share worker, and steps that run once however often they are asked for.
 import { jobIdleMsMax } from '../../backup/index.ts';
-import { errorMessage, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
+import { errorMessage, isInterruption, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
 import type { PieceWorker } from '../cluster/piece-worker.ts';
 import type { ShareMethods } from './share-protocol.ts';
@@ -91,7 +91,7 @@ export class ShareJobs {
       if ((await ended('make')) !== undefined) await remove();
     } catch (error) {
       reportIfBug(error);
-      this.#log.warn('piece-not-removed', { reason: errorMessage(error) });
+      if (!isInterruption(error)) this.#log.warn('piece-not-removed', { reason: errorMessage(error) });
     }
     this.#worker.letGo(job.pieceId);
   }

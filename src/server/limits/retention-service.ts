@@ -2,7 +2,14 @@
 //
 // A member's protocols ask for the entries (cluster/horizons.ts). A single node tells them to its compactor.
 import type { Problem, ShownHiding, StorageStatusPage } from '../../api/index.ts';
-import { errorMessage, hasCode, reportIfBug, retentionText, type RpcPeer, TimbalaError } from '../../base/index.ts';
+import {
+  errorMessage,
+  isInterruption,
+  reportIfBug,
+  retentionText,
+  type RpcPeer,
+  TimbalaError,
+} from '../../base/index.ts';
 import { type DocumentSet, limitsName } from '../../documents/index.ts';
 import type { TenantLimits } from '../../limits/index.ts';
 import { hiddenBeforeMsOf, type KeepEntry, type WantedRetention, whereLimitsChange } from '../../model/index.ts';
@@ -71,8 +78,7 @@ export class RetentionService {
       await compactor.call('wantRetention', wanted);
     } catch (error) {
       reportIfBug(error);
-      if (!hasCode(error, 'RPC_CLOSED', 'STORAGE_CLOSED'))
-        log.warn('retention-state-not-saved', { reason: errorMessage(error) });
+      if (!isInterruption(error)) log.warn('retention-state-not-saved', { reason: errorMessage(error) });
     }
   }
 

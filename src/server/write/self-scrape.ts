@@ -69,7 +69,7 @@ export class SelfScrape {
       if (this.#health !== 'up') await this.#write(await this.#collect(), startedMs);
     } catch (error) {
       reportIfBug(error);
-      this.#log.warn('self-scrape-failed', { reason: errorMessage(error) });
+      if (!this.#isStopped) this.#log.warn('self-scrape-failed', { reason: errorMessage(error) });
     }
     if (this.#isStopped) return;
     // Scrapes at multiples of the interval, so that timestamps are evenly spaced however long a scrape takes.

@@ -1,6 +1,6 @@
 // The compactor's work on the records that a flush could not write (unflushed/): it tries to make parts of them when they come, and
 // at each start. Until then it applies deletes, drops and retention to them.
-import { errorMessage, hasCode, reportIfBug, TimbalaError } from '../../base/index.ts';
+import { errorMessage, hasCode, isInterruption, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { SelectorRetention } from '../../model/index.ts';
 import type { UnreadablePart } from '../contracts.ts';
 import type { ManifestEdit, ManifestState } from '../manifest/manifest-edit.ts';
@@ -86,7 +86,7 @@ export class UnflushedWork {
         while (!(await this.#write(id))) continue;
       } catch (error) {
         reportIfBug(error);
-        if (hasCode(error, 'STORAGE_CLOSED', 'RPC_CLOSED')) return;
+        if (isInterruption(error)) return;
         failure = errorMessage(error);
       }
       const { minTimeMs: fromMs, maxTimeMs: toMs, samplesCount, reason } = this.#fileOf(id) ?? {};

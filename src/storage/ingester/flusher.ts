@@ -4,7 +4,7 @@
 //
 // A drop of partitions waits for the flush of all earlier generations, and later generations wait for the drop. If one were flushed before,
 // the drop would hide its samples too.
-import { hasCode, reportIfBug, type RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
+import { hasCode, isInterruption, reportIfBug, type RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
 import { type Clock, type Disk, type Log, sleep } from '../../ports/index.ts';
 import { type Generation, type Generations, handlesOf } from '../head/generations.ts';
 import { listSegments } from '../log/log-reader.ts';
@@ -158,7 +158,7 @@ export class Flusher {
         return true;
       } catch (error) {
         reportIfBug(error);
-        if (hasCode(error, 'RPC_CLOSED', 'STORAGE_CLOSED') || isClosing()) break;
+        if (isInterruption(error) || isClosing()) break;
         if (hasCode(error, 'WRITER_DIED')) generations.readerDied();
         log.error('flush-failed', { generation, reason: String(error), retryMs });
         await this.#rest();

@@ -5,7 +5,7 @@
 // then, because in the head they would be hidden with the old ones.
 //
 // Each settling takes a flush. Deletes that arrive meanwhile are therefore settled together, shortly afterwards.
-import { errorMessage, hasCode, reportIfBug, secondMs } from '../../base/index.ts';
+import { errorMessage, isInterruption, reportIfBug, secondMs } from '../../base/index.ts';
 import type { Log } from '../../ports/index.ts';
 import type { SampleBatch } from '../../wasm/index.ts';
 import type { AppliedDeletes } from '../contracts.ts';
@@ -77,7 +77,7 @@ export class SettlingDeletes {
       } catch (error) {
         reportIfBug(error);
         // The node is stopping; its next start settles the deletes.
-        if (hasCode(error, 'RPC_CLOSED', 'STORAGE_CLOSED')) return this.#wake();
+        if (isInterruption(error)) return this.#wake();
         this.#host.log.warn('delete-not-settled', { reason: errorMessage(error), retryMs });
         await this.#host.delay(retryMs);
       }

@@ -2,7 +2,7 @@
 //
 // Until then the ingester refuses writes into its range, and their senders repeat them. So the head and the WAL only hold samples of this
 // range that are older than the delete, whenever the process ends.
-import { errorMessage, hasCode, reportIfBug, secondMs } from '../../base/index.ts';
+import { errorMessage, isInterruption, reportIfBug, secondMs } from '../../base/index.ts';
 import { type Clock, type Log, sleep, waitAtMost } from '../../ports/index.ts';
 import type { Tombstone } from '../manifest/manifest-edit.ts';
 import { isSettled } from '../tombstones.ts';
@@ -49,7 +49,7 @@ export class StandaloneDeletes {
       } catch (error) {
         reportIfBug(error);
         // The node is stopping; its next start settles the deletes.
-        if (hasCode(error, 'RPC_CLOSED', 'STORAGE_CLOSED')) return;
+        if (isInterruption(error)) return;
         log.warn('delete-not-settled', { reason: errorMessage(error), retryMs });
         await sleep(clock, retryMs);
       }
