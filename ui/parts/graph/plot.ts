@@ -73,9 +73,12 @@ function fillLayers(plot: uPlot, layers: readonly Layer[], isDark: boolean): voi
   ctx.restore();
 }
 
-/** Layers can be compared only if the first one is whole. */
-const rangeWithZero: uPlot.Range.Function = (_plot, min, max) =>
-  uPlot.rangeNum(Math.min(min, 0), Math.max(max, 0), 0.1, true);
+function valueRange(min: number, max: number, isStacked: boolean): uPlot.Range.MinMax {
+  // Both are null if no line is shown. uPlot would draw zeros, such as `up == 0`, on an axis up to 100.
+  if (!min && !max) return [0, 1];
+  // Layers can be compared only if the first one is whole.
+  return uPlot.rangeNum(isStacked ? Math.min(min, 0) : min, isStacked ? Math.max(max, 0) : max, 0.1, true);
+}
 
 export function makePlot(options: PlotOptions): uPlot {
   const { place, zone, unit, isDark, lines } = options;
@@ -93,7 +96,7 @@ export function makePlot(options: PlotOptions): uPlot {
       width,
       height: heightPx(width),
       ...(zone === 'utc' ? { tzDate: (timeS: number) => uPlot.tzDate(new Date(timeS * 1000), 'Etc/UTC') } : {}),
-      ...(options.layers() && { scales: { y: { range: rangeWithZero } } }),
+      scales: { y: { range: (_plot, min, max) => valueRange(min, max, options.layers() !== undefined) } },
       legend: { show: false },
       series: [{}, ...series],
       axes: [
