@@ -89,6 +89,9 @@ function withTenant(labels: Labels, rule: AlertingRule, tenant: string): Labels 
   return Labels.of([...labels.entries(), [freeName, labels.get(tenantLabel)], [tenantLabel, tenant]]);
 }
 
+/** Alertmanager resolves a firing alert by itself if no message follows within this time. */
+export const validMsOf = ({ intervalMs }: RuleGroup): number => 4 * Math.max(intervalMs, resendMs);
+
 export function noticeOf(group: RuleGroup, rule: AlertingRule, alert: Alert, slotMs: number): AlertNotice {
   const { tenant, intervalMs, externalLabels, externalUrl } = group;
   const { annotations, activeAtMs, resolvedAtMs } = alert;
@@ -100,7 +103,7 @@ export function noticeOf(group: RuleGroup, rule: AlertingRule, alert: Alert, slo
     labels,
     annotations,
     startsAtMs,
-    endsAtMs: resolvedAtMs ?? slotMs + 4 * Math.max(intervalMs, resendMs),
+    endsAtMs: resolvedAtMs ?? slotMs + validMsOf(group),
     generatorUrl,
   };
 }

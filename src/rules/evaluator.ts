@@ -11,6 +11,7 @@ import type { AlertNotice, Delivery, RuleResult, RuleSample } from './contracts.
 import { type AlertingRule, batchesOf, type Rule, type RuleGroup, rulesBeyond, slotsOf } from './definitions.ts';
 import { unionOf } from './labels-set.ts';
 import { withMovedAlerts } from './moved-alerts.ts';
+import { OpenAlerts } from './open-alerts.ts';
 import { OpenSeries } from './open-series.ts';
 import type { EvaluationPorts } from './ports.ts';
 import { endsOf, overLimit, recorded, sighted } from './results.ts';
@@ -51,6 +52,7 @@ export class GroupEvaluator {
   /** Since the start of the node. */
   readonly counts = { evaluations: 0, failures: 0, samples: 0 };
   readonly openSeries = new OpenSeries();
+  readonly #openAlerts = new OpenAlerts();
   readonly #ports: EvaluationPorts;
   readonly #allGroups: () => readonly RuleGroup[];
   readonly #states = new Map<string, RuleState>();
@@ -108,6 +110,19 @@ export class GroupEvaluator {
     const states = await statesBefore(group, rules, terms.slotMs - group.queryOffsetMs + 1, known, this.#ports);
     for (const [id, state] of states) if (this.#states.get(id) === known.get(id)) this.#states.set(id, state);
     return this.#send(group, rules, terms);
+  }
+
+  /** To be called when a slot is stored. Ends the series and alerts of this node's earlier slots that nobody has continued. */
+  async handOver(group: RuleGroup, terms: Omit<SlotTerms, 'isRecovering'>): Promise<void> {
+    const storedMs = terms.slotMs - group.queryOffsetMs;
+    for (const rule of group.rules) {
+      const state = this.#states.get(rule.id);
+      if (rule.kind !== 'alerting' || !state || state.timeMs >= storedMs) continue;
+      const notices = await this.#openAlerts.handOver(group, rule, state, this.#ports);
+      // An Alertmanager that is slow must not delay the next slot.
+      if (notices.length > 0) terms.notify(notices).catch(reportIfBug);
+    }
+    await this.openSeries.handOver(group, storedMs, this.#ports);
   }
 
   /**

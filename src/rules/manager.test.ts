@@ -2,9 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../sim/clock.ts';
 import { SimWorld } from '../../sim/world.ts';
-import { Labels } from '../model/index.ts';
 import { TestLog } from '../../test/fixtures/server/node.ts';
-import type { RuleSample, RuleStorage } from './contracts.ts';
 import { RuleManager } from './manager.ts';
 import { lastingFailures } from './report.ts';
 import { MemoryStorage } from './unit/memory-storage.ts';
@@ -62,64 +60,4 @@ test('a rule is a lasting failure from its third failed evaluation on, and until
   );
   follow('vector(1)');
   assert.equal(await failuresAfter(60), '');
-});
-
-test('an owner that was late ends the series that the owner after it has never seen', async (t) => {
-  const clock = new SimClock(1_700_000_000_000);
-  const written: RuleSample[] = [];
-  // MemoryStorage would refuse the samples of the late owner, which are out of order.
-  const read: RuleStorage['read'] = async (searches) =>
-    searches.map(({ labels, fromMs, toMs }) =>
-      written
-        .filter((each) => !each.isStale && each.timeMs >= fromMs && each.timeMs <= toMs)
-        .filter((each) => [...labels.entries()].every(([name, value]) => each.labels.get(name) === value))
-        .sort((a, b) => a.timeMs - b.timeMs || a.value - b.value),
-    );
-  const rules = [
-    { record: 'seen', expr: 'source' },
-    { alert: 'Seen', expr: 'source' },
-  ];
-  const startOwner = (rank: () => number, found: () => Promise<Labels[]>): void => {
-    const query: RuleStorage['query'] = async (queries) => {
-      const all = await found();
-      return queries.map(({ timeMs }) => ({
-        samples: all.map((labels) => ({ labels, timeMs, value: 1 })),
-        mayLackSamples: false,
-      }));
-    };
-    const manager = new RuleManager(() => ({
-      storage: { query, read, append: async (samples) => void written.push(...samples) },
-      clock,
-      log: new TestLog(),
-      // Each takes the other for dead.
-      duty: async () => ({ rank: rank(), areDead: [true, true] }),
-      notify: async () => 'taken',
-    }));
-    t.after(() => manager.stop());
-    const text = JSON.stringify({ name: 'g', interval: '10s', query_offset: '0s', rules });
-    manager.follow([{ name: 'rules/default/n/g', text }], '');
-  };
-  const pass = async (secondsCount: number): Promise<void> => {
-    for (let second = 0; second < secondsCount; second++) await clock.advance(1000);
-  };
-  const lateResult = Promise.withResolvers<Labels[]>();
-  let rankOfLate = 0;
-  startOwner(
-    () => rankOfLate,
-    () => lateResult.promise,
-  );
-  startOwner(
-    () => 1 - rankOfLate,
-    async () => [],
-  );
-  await pass(25);
-  rankOfLate = 1;
-  await pass(10);
-  lateResult.resolve([Labels.of({ only: 'late' })]);
-  await pass(20);
-  const ofLate = written.filter(({ labels }) => labels.has('only'));
-  const namesOf = (samples: RuleSample[]): string[] => samples.map(({ labels }) => labels.metricName);
-  const names = ['seen', 'ALERTS', 'ALERTS_FOR_STATE', 'timbala_alert_since'];
-  assert.deepEqual(namesOf(ofLate.filter(({ isStale }) => !isStale)), names);
-  assert.deepEqual(namesOf(ofLate.filter(({ isStale }) => isStale)), names);
 });

@@ -233,7 +233,7 @@ export class GroupRunner {
     if (this.#work?.wasPaused) return 'wait';
     const newestMs = this.#noteGaps(group, progress, nowMs);
     if (newestMs !== undefined)
-      await this.evaluator.openSeries.handOver(group, newestMs - group.queryOffsetMs, this.#ports);
+      await this.evaluator.handOver(group, { slotMs: newestMs, notify: this.#notifierOf(group) });
     const [oldestMs = dueMs] = progress.keys();
     const firstMs =
       newestMs === undefined ? this.#slotAt(Math.min(oldestMs, dueMs)) : this.#slotAt(newestMs) + intervalMs;

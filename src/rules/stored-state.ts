@@ -102,6 +102,17 @@ async function stateAt(group: RuleGroup, rule: Rule, timeMs: number, ports: Eval
   return { timeMs, alerts, outputs: samplesOf(rule, alerts, timeMs, slotMs).map(({ labels }) => labels) };
 }
 
+/** Those of a completion, without their annotations. Undefined if some can't be read. */
+export async function activeAlertsAt(
+  group: RuleGroup,
+  rule: AlertingRule,
+  { timeMs, value: count }: RuleSample,
+  ports: EvaluationPorts,
+): Promise<Alerts | undefined> {
+  const stored = storedAlerts(rule, await outputsOf(group, rule, timeMs, ports), timeMs + group.queryOffsetMs);
+  return stored.length < count ? undefined : new Map(stored.map((alert) => [alert.labels.key(), alert]));
+}
+
 /**
  * `alerts`, in agreement with a node that has finished this slot before. It may have gone on from another slot, or in a recovery. The
  * first decides which alerts end, or one would be sent as resolved and then fire again.
@@ -119,10 +130,8 @@ export async function agreed(
   if (open.length === 0) return alerts;
   const timeMs = slotMs - group.queryOffsetMs;
   const [completion] = await newestCompletions(group, [{ id: rule.id, fromMs: timeMs }], timeMs, ports);
-  if (!completion) return alerts;
-  const stored = storedAlerts(rule, await outputsOf(group, rule, timeMs, ports), slotMs);
-  if (stored.length < completion.value) return alerts;
-  const active = new Map(stored.map((alert) => [alert.labels.key(), alert]));
+  const active = completion && (await activeAlertsAt(group, rule, completion, ports));
+  if (!active) return alerts;
   const decided = open.map(([key, alert]): [string, Alert] => {
     const other = active.get(key);
     const { annotations, value } = alert;
