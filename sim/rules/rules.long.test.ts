@@ -12,7 +12,7 @@ test('under faults, each slot has its results, and alerts are those of an ideal 
 });
 
 test('seeds that have found false outages, hidden outages, missing completions, and owners that disagreed', async () => {
-  for (const seed of [95, 153, 182, 216, 243, 254, 308, 344, 807])
+  for (const seed of [95, 153, 182, 216, 243, 254, 308, 344, 807, 988])
     assert.deepEqual((await runRuleScenario(seed)).violations, [], `seed ${seed}`);
 });
 

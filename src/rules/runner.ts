@@ -195,9 +195,11 @@ export class GroupRunner {
       this.#healthySinceMs = Number.POSITIVE_INFINITY;
       return slotAt(nowMs) + intervalMs;
     }
-    this.#work = { sinceMs: nowMs, presence: new Claims(this.#ports.storage, group, noRank, slotAt(nowMs)) };
     const delayMs = duty.rank * turnMsOf(group);
     const dueMs = slotAt(nowMs - delayMs);
+    // Work that begins between a slot and this owner's turn may outlast the turn. That slot must not look like an outage.
+    const presentAfterMs = this.#healthySinceMs <= slotAt(nowMs) ? dueMs : slotAt(nowMs);
+    this.#work = { sinceMs: nowMs, presence: new Claims(this.#ports.storage, group, noRank, presentAfterMs) };
     const nextMs = dueMs + intervalMs + delayMs;
     if ((this.#handledMs ?? Number.NEGATIVE_INFINITY) >= dueMs) {
       const livingRank = duty.areDead.slice(0, duty.rank).filter((isDead) => !isDead).length;
