@@ -41,9 +41,12 @@ export const branchZone = '.branch.test';
 const alertmanagerHost = `alertmanager${mainZone}`;
 const duration = (ms: number): string => `${ms / secondMs}s`;
 
-/** Results that change without an event have "rate" or "over_time" in their names. */
-export function shopRules(intervalMs: number): Map<string, Rule[]> {
-  const [range, wait] = [`[${duration(10 * intervalMs)}]`, duration(intervalMs)];
+/**
+ * Results that change without an event have "rate" or "over_time" in their names. The range of a rate is shorter than the trial's
+ * patience: a series that has ended counts until it has left the range, and each server ends it at another moment.
+ */
+export function shopRules(intervalMs: number, scrapeIntervalMs = intervalMs): Map<string, Rule[]> {
+  const [range, wait] = [`[${duration(10 * scrapeIntervalMs)}]`, duration(intervalMs)];
   const record = (name: string, expr: string): Rule => ({ record: name, expr });
   const alert = (name: string, expr: string): Rule => ({ alert: name, expr, for: wait, labels: { severity: 'page' } });
   return new Map(
@@ -104,7 +107,7 @@ export class Load {
     this.size = size;
     this.names = names;
     names.addresses.set(alertmanagerHost, '127.0.0.1');
-    this.groups = shopRules(size.ruleIntervalMs);
+    this.groups = shopRules(size.ruleIntervalMs, size.scrapeIntervalMs);
   }
 
   static async start(size: LoadSize, names: NameServer): Promise<Load> {
