@@ -9,7 +9,7 @@ import { type ScrapePlant, ScrapeSite, type SimMember } from './site.ts';
 import { SimTarget } from './targets.ts';
 import { jobsOf } from './written.ts';
 
-const kernel = new WebAssembly.Module(readFileSync(new URL('../../build/kernels/scrape.wasm', import.meta.url)));
+export const kernel = new WebAssembly.Module(readFileSync(new URL('../../build/kernels/scrape.wasm', import.meta.url)));
 const slotsCount = 30;
 
 type Choose = <Item>(items: readonly Item[]) => Item;

@@ -26,6 +26,13 @@ const seriesKeyOf = ({ tenant, storedLabels }: ScrapeTarget): string => `${tenan
 /** Its place does not count: a job that is inserted moves all that follow. */
 const isSameJob = (a: ScrapeJob, b: ScrapeJob): boolean => a === b || isDeepStrictEqual(a, { ...b, places: a.places });
 
+function markTwinsInJob(twins: readonly TargetRun[]): void {
+  if (twins.length === 1) return;
+  const living = twins.filter(({ isGone }) => !isGone);
+  for (const ofJob of Map.groupBy(living, ({ target }) => target.job).values())
+    for (const run of ofJob) run.hasTwinInJob = ofJob.length > 1;
+}
+
 export class Scraper {
   /** By the name of the job. */
   readonly pools = new Map<string, ScrapePool>();
@@ -62,6 +69,7 @@ export class Scraper {
         dates: this.watch.dates,
       }),
       onNote: (from, id, note) => this.runs.get(id)?.duty.hear(from, note),
+      hasTarget: (id) => this.runs.get(id)?.isGone === false,
       onTopology: () => void this.#updateSoon(),
     });
     const outbox = new ScrapeOutbox(ports, shares.outbox * memoryBytes);
@@ -134,7 +142,8 @@ export class Scraper {
     await this.#pacer.run(ScrapePool.update(pools));
     if (this.context.isStopping) return;
     this.pools.clear();
-    for (const run of this.runs.values()) run.isGone = true;
+    const known = new Set(this.runs.values().filter(({ isGone }) => !isGone));
+    for (const run of known) run.isGone = true;
     for (const pool of pools) {
       this.pools.set(pool.job.name, pool);
       const { refusal } = pool;
@@ -143,9 +152,12 @@ export class Scraper {
           target,
           refusal: refusal || target.mistake,
           isGone: false,
+          hasTwinInJob: false,
         });
     }
     this.#bySeries = Map.groupBy(this.runs.values(), ({ target }) => seriesKeyOf(target));
+    for (const twins of this.#bySeries.values()) markTwinsInJob(twins);
+    for (const run of this.runs.values()) if (!run.isGone && !known.has(run)) run.noteFound();
     team.beat(this.runs.values().reduce((shortest, { target }) => Math.min(shortest, target.intervalMs), Infinity));
   }
 

@@ -48,6 +48,8 @@ export class TargetRun {
   target: ScrapeTarget;
   /** Its discovery has lost it. It may still come back. */
   isGone = false;
+  /** Its job has a twin of it on this node, so both are meant to be scraped. */
+  hasTwinInJob = false;
   /** If it is set, each scrape fails with it, and sends no request. */
   refusal = '';
   /** Undefined unless this node has scraped it lately. */
@@ -59,6 +61,8 @@ export class TargetRun {
   readonly duty: SlotDuty;
   readonly #context: RunContext;
   readonly #layoutHolder: RoomHolder = { abort: () => (this.layout = noLayout) };
+  /** Monotonic. */
+  #foundMs = -Infinity;
   #wasCutShort = false;
   /** Resolves when the last scrape is stored; never if it is dropped. */
   #written = Promise.resolve();
@@ -69,6 +73,21 @@ export class TargetRun {
     this.slots = new TargetSlots(target);
     this.duty = new SlotDuty(context.team, this.slots);
     this.aloneSinceMs = context.team.clock.nowMs();
+  }
+
+  /** Another member has already discovered its next address. */
+  get isReplaced(): boolean {
+    return this.#context.team.heardClaims.hasReplaced(this.target, this.#foundMs);
+  }
+
+  /** Its discovery has found it, for the first time or again. */
+  noteFound(): void {
+    this.#foundMs = this.#context.clock.monotonicMs();
+    this.#claim();
+  }
+
+  #claim(): void {
+    if (!this.isGone && !this.hasTwinInJob) this.#context.team.claim(this.target, this.#foundMs);
   }
 
   /** Resolves when the target is gone for good, or the node stops. */
@@ -95,7 +114,8 @@ export class TargetRun {
         continue;
       }
       goneMs = undefined;
-      const verdict = await this.duty.decide(this.target, slotMs);
+      let verdict = await this.duty.decide(this.target, slotMs);
+      if (this.isReplaced) verdict = 'leave';
       if (verdict === 'missed') counts.missed++;
       else if (verdict === 'scrape' && !this.#context.isStopping) await this.#scrape(slotMs);
       else if (this.last && slotMs > this.last.slotMs + intervalMs) void this.#handOver(this.last);
@@ -176,6 +196,7 @@ export class TargetRun {
     counts[outcome.failure ? 'down' : 'up']++;
     counts.samples += outcome.failure ? 0 : outcome.samplesCount;
     counts.takeovers += Number(this.duty.rank !== 0);
+    if (!outcome.failure) this.#claim();
     const written = Promise.withResolvers<void>();
     this.#written = written.promise;
     outbox.send(target.tenant, batch, {

@@ -84,6 +84,7 @@ export class ScrapeWatch {
     const isDoubled =
       run &&
       !run.isGone &&
+      !run.isReplaced &&
       // A node writes these series itself until it has learnt of the job, and one of 0.4.0 always does.
       !isOwnMetric(run.target.storedLabels) &&
       fromMs < nowMs &&

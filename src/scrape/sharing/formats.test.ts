@@ -5,6 +5,7 @@ import { SimRandom } from '../../../sim/random.ts';
 import { SimWorld } from '../../../sim/world.ts';
 import { quietLog } from '../../../test/crash/world.ts';
 import { readingOf, targetOf } from '../../../test/fixtures/scrape/reading.ts';
+import { claimOf } from './claims.ts';
 import { TargetSlots } from './slots.ts';
 import { ScrapeTeam } from './team.ts';
 
@@ -17,6 +18,10 @@ test('the id of a target, its slots and the hash of its series', async () => {
     [target.id, slots.from(0), slots.timeOf(slots.from(0)), seriesHash],
     ['34da5c02a227dee6', 3750, 3711, 133816986570171],
   );
+});
+
+test('a claim', () => {
+  assert.equal(JSON.stringify(claimOf(target, 7)), '["34da5c02a227dee6","d1e4e1e93ac54e92",7,37500]');
 });
 
 test('a message with a note is read and written', async () => {
@@ -33,6 +38,7 @@ test('a message with a note is read and written', async () => {
     {
       brief: () => ({ jobs: [['j', 7]], dates }),
       onNote: (_from, _id, note) => team.note(target, ...note),
+      hasTarget: () => true,
       onTopology() {},
     },
   );

@@ -5,6 +5,7 @@ import { errorMessage, reportIfBug } from '../../base/index.ts';
 import { randomHex, type Timer, untilTickMs } from '../../ports/index.ts';
 import type { ScrapePorts, ScrapeTopology } from '../contracts.ts';
 import { loopbackHost, type ScrapeTarget } from '../target.ts';
+import { type Claim, claimOf, HeardClaims } from './claims.ts';
 import { turnMsOf } from './slots.ts';
 import { TeamClock } from './team-clock.ts';
 
@@ -35,12 +36,14 @@ interface Message extends MemberBrief {
   /** Another one after each start, which may be too quick to be noticed otherwise. */
   readonly life: string;
   readonly notes: readonly (readonly [id: string, ...SlotNote])[];
+  readonly claims?: readonly Claim[];
 }
 
 export interface TeamListener {
   /** Called for each message, so it must be cheap. */
   brief(): MemberBrief;
   onNote(from: string, id: string, note: SlotNote): void;
+  hasTarget(id: string): boolean;
   onTopology(): void;
 }
 
@@ -53,6 +56,7 @@ const coveringTurns = 3.75;
 
 export class ScrapeTeam {
   readonly clock: TeamClock;
+  readonly heardClaims: HeardClaims;
   /** The other members. */
   readonly heard = new Map<
     string,
@@ -65,6 +69,8 @@ export class ScrapeTeam {
   readonly #startMs: number;
   readonly #listener: TeamListener;
   readonly #notes = new Map<ScrapeTarget, SlotNote>();
+  /** The targets to claim with the next message, and when this node found each. */
+  readonly #claimed = new Map<ScrapeTarget, number>();
   #topology: ScrapeTopology = { hash: '', self: '', orders: [] };
   #beatMs = turnMsOf(Infinity) / 2;
   #timer: Timer | undefined;
@@ -79,6 +85,7 @@ export class ScrapeTeam {
     this.#life = randomHex(ports.random, 4);
     this.#startMs = ports.clock.monotonicMs();
     this.clock = new TeamClock(ports.clock);
+    this.heardClaims = new HeardClaims(ports.clock);
   }
 
   get self(): string {
@@ -134,6 +141,7 @@ export class ScrapeTeam {
     const delayMs = untilTickMs(clock, this.#beatMs);
     this.#dueMs = clock.monotonicMs() + delayMs;
     this.#timer = clock.setTimer(delayMs, () => this.beat());
+    this.heardClaims.dropExpired();
     this.#tell();
     void this.look();
   }
@@ -148,6 +156,29 @@ export class ScrapeTeam {
     if (!this.isAlone) this.#notes.set(target, note);
   }
 
+  claim(target: ScrapeTarget, foundMs: number): void {
+    if (!this.isAlone) this.#claimed.set(target, foundMs);
+  }
+
+  /** For each member, those of the jobs in which it has other targets. So usually there are none. */
+  #takeClaims({ jobs }: MemberBrief): Map<string, Claim[]> {
+    const nowMs = this.#ports.clock.monotonicMs();
+    const digests = new Map(jobs);
+    const byMember = new Map<string, Claim[]>();
+    for (const [job, claimed] of Map.groupBy(this.#claimed, ([target]) => target.job.name)) {
+      const differing = [...this.heard].filter(
+        ([, other]) => other.jobs.has(job) && other.jobs.get(job) !== digests.get(job),
+      );
+      if (differing.length === 0) continue;
+      const claims = claimed
+        .filter(([target]) => this.rankOf(target) !== undefined)
+        .map(([target, foundMs]) => claimOf(target, nowMs - foundMs));
+      for (const [name] of differing) byMember.set(name, claims.concat(byMember.get(name) ?? []));
+    }
+    this.#claimed.clear();
+    return byMember;
+  }
+
   #tell(): void {
     const others = new Map(
       this.#members.filter((name) => name !== this.self).map((name) => [name, [] as Message['notes'][number][]]),
@@ -159,18 +190,21 @@ export class ScrapeTeam {
       for (const owner of this.#responding(target).slice(0, ownersCount + 1))
         others.get(owner)?.push([target.id, ...note]);
     }
-    if (others.size === 0) return;
+    if (others.size === 0) return this.#claimed.clear();
     const brief = this.#listener.brief();
-    this.#ports.members.tell(
-      new Map(others.entries().map(([name, notes]) => [name, JSON.stringify({ ...brief, life: this.#life, notes })])),
-    );
+    const claims = knowsOwners ? this.#takeClaims(brief) : undefined;
+    const messages = new Map<string, string>();
+    for (const [name, notes] of others)
+      messages.set(name, JSON.stringify({ ...brief, life: this.#life, notes, claims: claims?.get(name) }));
+    this.#ports.members.tell(messages);
   }
 
   hear(from: string, text: string): void {
-    const { jobs, dates, life, notes } = JSON.parse(text) as Message;
+    const { jobs, dates, life, notes, claims = [] } = JSON.parse(text) as Message;
     if ((this.heard.get(from)?.life ?? life) !== life) this.#restartMs = this.#ports.clock.monotonicMs();
     this.heard.set(from, { atMs: this.#ports.clock.monotonicMs(), jobs: new Map(jobs), dates, life });
     for (const [id, ...note] of notes) this.#listener.onNote(from, id, note);
+    for (const claim of claims) if (!this.#listener.hasTarget(claim[0])) this.heardClaims.hear(claim);
   }
 
   silentMs(member: string): number {
