@@ -81,10 +81,10 @@ test('every Alertmanager gets every alert, and one that takes them is enough', a
   const { notify, posts } = site({ alertmanagers: [at('a:503'), { ...at('b:200'), ...secured }] });
   assert.equal(await notify({ a: '1' }), 'taken');
   assert.deepEqual(posts, [
-    { url: 'http://a:503/api/v2/alerts', headers: {}, labels: [{ a: '1' }] },
+    { url: 'http://a:503/api/v2/alerts', headers: { 'user-agent': 'test' }, labels: [{ a: '1' }] },
     {
       url: 'http://b:200/am/api/v2/alerts',
-      headers: { authorization: 'Bearer text of token', 'x-scope': 'a, b' },
+      headers: { 'user-agent': 'test', authorization: 'Bearer text of token', 'x-scope': 'a, b' },
       labels: [{ a: '1' }],
     },
   ]);
@@ -189,7 +189,7 @@ test('a reload keeps the last addresses, with their own password, until the new 
   assert.deepEqual(hostsOf(posts), ['a', 'b']);
   assert.deepEqual(
     posts.map(({ headers }) => headers),
-    [{ authorization: 'Bearer old' }, { authorization: 'Bearer new' }],
+    ['Bearer old', 'Bearer new'].map((authorization) => ({ 'user-agent': 'test', authorization })),
   );
 });
 

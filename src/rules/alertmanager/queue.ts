@@ -18,6 +18,7 @@ export interface QueuePorts {
   readonly clock: Clock;
   readonly log: Log;
   readonly client: HttpClient;
+  readonly userAgent: string;
   /** Of each tenant in each queue. Default: 10,000, as in Prometheus. */
   readonly alertsMax?: number;
 }
@@ -137,7 +138,8 @@ export class AlertQueue {
   }
 
   async #post(alerts: readonly WaitingAlert[]): Promise<SendFailure | undefined> {
-    const { timeoutMs, headers, tls, proxy } = this.#settings;
+    const { timeoutMs, tls, proxy } = this.#settings;
+    const headers = { 'user-agent': this.#ports.userAgent, ...this.#settings.headers };
     const json = `[${alerts.map(({ notice }) => jsonOf(notice)).join()}]`;
     const { status, body } = await this.#ports.client
       .post(this.url, 'application/json', json, timeoutMs, { headers, tls, proxy })
