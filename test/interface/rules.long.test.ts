@@ -46,6 +46,11 @@ test('the page Rules shows alerts and errors, and what an alert would have done 
   await page.getByText(/found duplicate series/).waitFor();
   await page.getByRole('button', { name: 'Test against the last week' }).click();
   await page.getByText(/would have fired 3 times/).waitFor();
+  const bars = page.locator('.rules-timeline');
+  assert.ok(
+    await bars.evaluateAll((all) => all.length > 0 && all.every((bar) => bar.scrollWidth === bar.clientWidth)),
+    'the latest alert is cut off',
+  );
   await site.takeScreenshots('rules');
 
   await page.getByRole('button', { name: '1 pending' }).click();

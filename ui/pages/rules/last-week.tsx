@@ -46,7 +46,7 @@ function Timeline({ episodes, startS }: { readonly episodes: readonly Episode[];
       {episodes.map(({ fromS, toS }) => (
         <span
           key={fromS}
-          style={{ left: share(fromS - startS), width: share(toS - fromS) }}
+          style={{ left: `min(${share(fromS - startS)}, 100% - var(--width-min))`, width: share(toS - fromS) }}
           title={`${formatTime(fromS * 1000, zone.value)}, for ${formatDuration(toS - fromS)}`}
         />
       ))}
