@@ -23,7 +23,7 @@ export class SavedOrigin implements SpanOrigin {
     laterDeletes: readonly RememberedDelete[] = [],
     fullerName?: string,
   ) {
-    this.place = `backup ${list.name} of ${objects.place}`;
+    this.place = `backup ${list.name} in ${objects.place}`;
     this.list = list;
     this.fullerName = fullerName;
     this.#opener = new PieceOpener(objects);

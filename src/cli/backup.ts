@@ -56,8 +56,8 @@ export async function save(
       tell(`${text}.\n`);
     },
   }).finally(() => progress.end());
-  print(`Backup ${list.name} of ${objects.place} is ${list.state}: ${contentsText(list)}.\n`);
-  print(`This run has written ${sizeText(writtenBytes)} of ${count(daysOf(saved).length, 'day')}.\n`);
+  print(`Backup ${list.name} in ${objects.place} is ${list.state}: ${contentsText(list)}.\n`);
+  print(`This run wrote ${sizeText(writtenBytes)}, covering ${count(daysOf(saved).length, 'day')}.\n`);
   if (takesOver)
     tell('The backup location is taken over. The Status page shows that after the next scheduled attempt.\n');
   for (const warning of list.warnings) tell(`Samples may be missing: ${warning}.\n`);

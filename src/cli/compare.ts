@@ -35,8 +35,8 @@ export async function compare(command: CompareAction, ports: BackupPorts): Promi
     if (command.namesAll || i === 0)
       await printSeries(comparison, day, command.namesAll ? Infinity : seriesShownUsual, print);
   }
-  const remedy =
-    'To list all differing series of a day, add --series, --start and --end. To copy missing samples, run `timbala sync`';
+  const listing = command.namesAll ? '' : 'To list all differing series of a day, add --series, --start and --end. ';
+  const remedy = `${listing}To copy missing samples, run \`timbala sync\``;
   throw new TimbalaError('SAMPLES_DIFFER', `A and B differ in ${count(days.length, 'day')}. ${remedy}`);
 }
 

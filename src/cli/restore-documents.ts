@@ -74,7 +74,8 @@ export async function restoreDocuments(
   }
   const added = plan.added.filter(({ name }) => unchosen(name) === undefined);
   const documentsCount = added.length > 0 ? await destination.storeDocuments(encodeDocuments(added)) : 0;
-  if (documentsCount > 0) ports.print(`Stored ${count(documentsCount, 'setting')} for rules.\n`);
+  if (documentsCount > 0)
+    ports.print(`Stored ${count(documentsCount, 'setting')} for rules, which take effect immediately.\n`);
   if (leftOut.size > 0) ports.tell(leftOutText(leftOut, command, origin));
 }
 
@@ -123,7 +124,8 @@ function leftOutText(leftOut: ReadonlyMap<string, string>, command: TransferActi
     `--document=${leftOut.has(limitsName) ? limitsName : leftOut.keys().next().value}`,
   ];
   lines.push(
-    `To get ${leftOut.size > 1 ? 'one of them' : 'it'}, run this. It asks before it hides samples; --print only shows the text.`,
+    `To get ${leftOut.size > 1 ? 'one of them' : 'it'}, run this command. Add --print to only show the setting.`,
+    ...(leftOut.has(limitsName) ? ['The command asks for confirmation if the limits would hide samples.'] : []),
     `  timbala restore ${words.map(shellWord).join(' ')}`,
   );
   return `${lines.join('\n')}\n`;

@@ -51,8 +51,11 @@ test('a backup is made, listed and kept by a prune', async () => {
 test('a restore is tested', async () => {
   const trial = { 'trial:9080': hostOf(second) };
   assert.match(await runWithPlace(command('timbala backup verify ')), /are those that were saved/);
-  await runWithPlace(command('timbala restore --from=/mnt/backups/timbala --http-addr'), trial);
+  await runWithPlace(command('timbala restore --from=/mnt/backups/timbala --start'), trial);
   assert.match(await runWithPlace(command('timbala compare /mnt/'), trial), /have the same samples/);
+  await runWithPlace(command('timbala restore --from=/mnt/backups/timbala --http-addr'), {
+    'new-1:9080': hostOf(second),
+  });
   assert.equal(await jobsOf(second), 'node,other');
 });
 

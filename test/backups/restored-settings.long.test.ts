@@ -32,6 +32,8 @@ test("an empty store gets limits that hide nothing, also in a second run, and no
   const node = await start(t);
   const part = await run(`${restore} --start=${Math.floor(Date.now() / 1000) - 2 * 86_400}`, node);
   assert.match(part, /Left out the setting limits: a restore with selectors or a time range/);
+  // The manual tests a restore in this way, because rules would add samples.
+  await run(`${restore} --start=1970-01-01`, node);
   assert.equal(await run('config list', node), 'There are no stored settings.\n');
   assert.match(await run(restore, node), /Stored the limits[^]*Stored 2 settings[^\n]*\n$/);
   assert.doesNotMatch(await run(restore, node), /setting|limits/);
