@@ -36,6 +36,7 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
     'timbala backup prune ',
     'timbala backup verify ',
     'timbala restore --from=/mnt/backups/timbala --http-addr',
+    'timbala restore --from=/mnt/backups/timbala --start',
     'timbala compare /mnt/',
     "timbala restore --from=/mnt/backups/timbala 'node_load1",
     'timbala sync ',
