@@ -7,7 +7,7 @@ import { hashText } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { ScrapeTarget } from '../target.ts';
 
-/** `ageMs`: how long ago the sender found the target. So no wrong clock can decide. */
+/** `ageMs`: how long ago the sender found the target. Unlike a timestamp, an age does not depend on the members' clocks. */
 export type Claim = readonly [id: string, labelsHash: string, ageMs: number, durationMs: number];
 
 /** The first slot can be 1.3 intervals away, and its scrape can take another one. */

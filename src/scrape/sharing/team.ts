@@ -156,11 +156,12 @@ export class ScrapeTeam {
     if (!this.isAlone) this.#notes.set(target, note);
   }
 
+  /** `foundMs`: when this node found the target, by the monotonic clock. */
   claim(target: ScrapeTarget, foundMs: number): void {
     if (!this.isAlone) this.#claimed.set(target, foundMs);
   }
 
-  /** For each member, those of the jobs in which it has other targets. So usually there are none. */
+  /** A member gets claims only for the jobs in which its targets differ, so usually there are none. */
   #takeClaims({ jobs }: MemberBrief): Map<string, Claim[]> {
     const nowMs = this.#ports.clock.monotonicMs();
     const digests = new Map(jobs);
