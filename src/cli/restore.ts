@@ -44,7 +44,7 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
     .finally(() => progress.end());
   if (samplesCount > 0) {
     print(
-      `Stored ${count(samplesCount, 'sample')} of ${count(daysCount, 'day')} from ${origin.place} in ${destination.place}.\n`,
+      `Stored ${count(samplesCount, 'sample')} of ${count(daysCount, 'day')} in ${destination.place}, from ${origin.place}.\n`,
     );
   } else {
     const why = selectors.length > 0 || tenant ? ', or no series matches' : '';
