@@ -2,7 +2,7 @@
 // the network. Storage works on the larger side of a split, and keeps one sample for a time by the merge order.
 import { gib, mib, TimbalaError } from '../../src/base/index.ts';
 import { Clocks, Placement } from '../../src/cluster/index.ts';
-import { Labels } from '../../src/model/index.ts';
+import { Labels, matchersFor } from '../../src/model/index.ts';
 import type { Clock, StreamingClient } from '../../src/ports/index.ts';
 import { type ScrapePorts, Scraper, type ScrapeStorage } from '../../src/scrape/index.ts';
 import type { ScrapeJob } from '../../src/scrape/settings/index.ts';
@@ -179,6 +179,17 @@ export class SimMember {
       );
       if (this.isCutOff) throw new TimbalaError('WRITE_UNAVAILABLE', 'too few members answer');
     };
+    const select: ScrapeStorage['select'] = async (_, matchers, fromMs, toMs) => {
+      site.checkTimes(fromMs, toMs);
+      await reach();
+      return [...site.series.values()]
+        .filter(({ labels }) => matchers.every((matcher) => matcher.matchesLabels(labels)))
+        .flatMap(({ labels, values }) =>
+          [...values].flatMap(([timeMs, value]) =>
+            value !== 'stale' && timeMs >= fromMs && timeMs <= toMs ? { labels, timeMs } : [],
+          ),
+        );
+    };
     return {
       append: async (_, body) => {
         const samples = writtenSamples(unwrapSnappy(body, mib));
@@ -187,16 +198,9 @@ export class SimMember {
         await reach();
         return [];
       },
-      async *read(_, wanted, fromMs, toMs) {
-        site.checkTimes(fromMs, toMs);
-        await reach();
-        yield [...site.series.values()]
-          .filter(({ labels }) => wanted.entries().every(([name, value]) => labels.get(name) === value))
-          .flatMap(({ labels, values }) =>
-            [...values].flatMap(([timeMs, value]) =>
-              value !== 'stale' && timeMs >= fromMs && timeMs <= toMs ? { labels, timeMs } : [],
-            ),
-          );
+      select,
+      async *read(tenant, labels, fromMs, toMs) {
+        yield select(tenant, matchersFor([labels]), fromMs, toMs);
       },
     };
   }

@@ -41,7 +41,7 @@ export {
   ruleState,
 } from './own-metrics.ts';
 export { appendSamples, mergeSamples } from './merge-samples.ts';
-export { compileRegex, Matcher, type MatchOperator, nameMatcher } from './matcher.ts';
+export { compileRegex, Matcher, matchersFor, type MatchOperator, nameMatcher, patternOf } from './matcher.ts';
 export { groupsOfMatch, type MatchedGroups, replacerOf } from './regex-replacement.ts';
 export {
   type FormerNode,

@@ -1,7 +1,7 @@
 // Label matchers. As in Prometheus, regular expressions are those of RE2 (linear time), fully anchored, and `.` matches
 // newlines: ^(?s:…)$. A missing label counts as an empty value.
 import { RE2JS } from 're2js';
-import { TimbalaError } from '../base/index.ts';
+import { kib, TimbalaError } from '../base/index.ts';
 import { type Labels, metricNameLabel } from './labels.ts';
 
 export type MatchOperator = '=' | '!=' | '=~' | '!~';
@@ -103,4 +103,22 @@ function literalPrefix(pattern: string): string {
 /** The matcher for a metric name. */
 export function nameMatcher(name: string): Matcher {
   return new Matcher(metricNameLabel, '=', name);
+}
+
+const everySpecialCharacter = new RegExp(specialCharacters, 'g');
+const patternLengthMax = 64 * kib;
+
+/** The regular expression that matches exactly these values. */
+export function patternOf(values: Iterable<string>): string {
+  return Array.from(values, (value) => value.replace(everySpecialCharacter, '\\$&')).join('|');
+}
+
+/** Matchers that hold for all these series, and for few others. */
+export function matchersFor(series: readonly Labels[]): Matcher[] {
+  return (series[0]?.entries() ?? []).flatMap(([name, value]) => {
+    const values = new Set(series.map((labels) => labels.get(name)));
+    if (values.size === 1) return new Matcher(name, '=', value);
+    const pattern = patternOf(values);
+    return pattern.length > patternLengthMax ? [] : new Matcher(name, '=~', pattern);
+  });
 }

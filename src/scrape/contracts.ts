@@ -1,9 +1,14 @@
 // What scraping needs from its node. The simulator gives it the same.
-import type { Labels } from '../model/index.ts';
+import type { Labels, Matcher } from '../model/index.ts';
 import type { Clock, Hashes, HttpClient, Log, OperatorFiles, Random, StreamingClient } from '../ports/index.ts';
 
+export interface StoredSample {
+  readonly labels: Labels;
+  readonly timeMs: number;
+}
+
 /** Some samples, or why they can never be read. */
-export type StoredPage = readonly { readonly labels: Labels; readonly timeMs: number }[] | { readonly error: string };
+export type StoredPage = readonly StoredSample[] | { readonly error: string };
 
 export interface ScrapeStorage {
   /**
@@ -11,7 +16,9 @@ export interface ScrapeStorage {
    * for each reason for which samples were refused.
    */
   append(tenant: string, body: Uint8Array, upsCount: number): Promise<readonly string[]>;
-  /** The samples of all series that have these labels, in a closed range, without stale markers. Throws if it should be tried again. */
+  /** The samples of a few series, in a closed range, without stale markers. Throws if it should be tried again. */
+  select(tenant: string, matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<StoredPage>;
+  /** The same for all series that have the labels of a target, however many they are. */
   read(tenant: string, labels: Labels, fromMs: number, toMs: number): AsyncIterable<StoredPage>;
 }
 

@@ -96,13 +96,22 @@ test('a target that goes between a restart and its first scrape is marked', asyn
 test('the markers of a target that has gone do not wait for the questions of all others after a restart', async () => {
   const others = Array.from({ length: 100 }, (_, index) => `other-${index}`);
   const before = new ScrapeBench();
-  await before.run(minuteMs, fixed('a'));
+  await before.run(minuteMs, fixed('a', ...others));
   const bench = Object.assign(new ScrapeBench(), { aheadMs: minuteMs, readMs: 2000 });
   bench.stored.push(...before.stored);
   await bench.run(20_000, fixed(...others));
   await bench.run(10, fixed('a', ...others));
   await bench.run(40_000, fixed(...others));
   assert.equal(bench.up().at(-1)?.value, 'stale');
+});
+
+test('a member ends the old pods of a large rollout within a minute, although each query takes two seconds', async () => {
+  const pods = (name: string): string[] => Array.from({ length: 250 }, (_, index) => `${name}-${index}`);
+  const bench = Object.assign(new ScrapeBench(64 * mib, ['one:1', 'two:1']), { readMs: 2000 });
+  await bench.run(30_000, fixed(...pods('old')));
+  await bench.run(minuteMs, fixed(...pods('new')));
+  const ended = bench.stored.filter(({ labels, value }) => labels.metricName === 'm' && value === 'stale');
+  assert.deepEqual(ended.map(({ labels }) => labels.get('instance')).sort(), pods('old').sort());
 });
 
 test('two targets with the same labels do not mark each other, until one is gone', async () => {

@@ -1,16 +1,17 @@
 // Asks storage about a target, for what no layout of this node knows: which series another member or an earlier process has stored last.
 // They are those with the target's labels and a sample exactly at its last slot. Series that have lost these labels are not found.
 import { errorText, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
-import { type Labels, metricNameLabel } from '../model/index.ts';
+import { type Labels, type Matcher, matchersFor, metricNameLabel } from '../model/index.ts';
 import { sleep } from '../ports/index.ts';
 import type { WorkPacer } from '../targets/discovery/index.ts';
 import { type LayoutEntry, layoutEntries } from '../wasm/index.ts';
-import type { ScrapePorts } from './contracts.ts';
+import type { ScrapePorts, StoredPage, StoredSample } from './contracts.ts';
 import { StaleMarkers } from './markers.ts';
 import type { ScrapeBatch } from './reading/batch.ts';
 import { entryOfStored } from './reading/series-labels.ts';
 import { TargetSlots } from './sharing/slots.ts';
 import type { ScrapeTarget } from './target.ts';
+import { upOf, UpSearch } from './up-search.ts';
 
 /** After this time, queries no longer show a series, so it needs no marker. */
 export const lookBackMs = 5 * minuteMs;
@@ -27,6 +28,8 @@ interface ScrapedSeries {
 /** What a question is about. Until a target that has ended is marked, sums count it beside its successor, so that is urgent. */
 type Queue = 'living' | 'ended';
 
+type SamplesBySeries = ReadonlyMap<string, readonly StoredSample[]>;
+
 type Ports = Pick<ScrapePorts, 'clock' | 'log' | 'storage'>;
 
 export class StoredScrapes {
@@ -36,6 +39,8 @@ export class StoredScrapes {
   readonly #pacer: WorkPacer;
   /** After a start, every target has a question. One at a time in each queue leaves the query workers to clients and rules. */
   readonly #lastTurns: Record<Queue, Promise<unknown>> = { living: Promise.resolve(), ended: Promise.resolve() };
+  /** For each queue and job, until it is answered. */
+  readonly #latestSearches = new Map<string, { readonly search: UpSearch; readonly found: Promise<SamplesBySeries> }>();
 
   constructor(ports: Ports, pacer: WorkPacer) {
     this.#ports = ports;
@@ -73,28 +78,37 @@ export class StoredScrapes {
     return undefined;
   }
 
-  async *#read({ tenant, labels }: ScrapeTarget, wanted: Labels, fromMs: number, toMs: number) {
-    for await (const page of this.#ports.storage.read(tenant, wanted, fromMs, toMs)) {
-      if ('error' in page) this.#noteFailure(`target ${labels}: ${page.error}`);
-      else yield page;
-    }
+  #samplesIn(page: StoredPage, subject: string): readonly StoredSample[] {
+    if (!('error' in page)) return page;
+    this.#noteFailure(`${subject}: ${page.error}`);
+    return [];
   }
 
-  async #samplesOf(target: ScrapeTarget, metric: string, fromMs: number, toMs: number) {
-    const wanted = target.storedLabels.with(metricNameLabel, metric);
-    return (await Array.fromAsync(this.#read(target, wanted, fromMs, toMs))).flat();
+  async #select(target: ScrapeTarget, matchers: readonly Matcher[], fromMs: number, toMs: number) {
+    return this.#samplesIn(
+      await this.#ports.storage.select(target.tenant, matchers, fromMs, toMs),
+      `job ${target.job.name}`,
+    );
   }
 
-  async #timesOfUp(target: ScrapeTarget, fromMs: number, toMs: number): Promise<number[]> {
-    const up = target.storedLabels.with(metricNameLabel, 'up');
-    const samples = await this.#samplesOf(target, 'up', fromMs, toMs);
-    return samples.flatMap(({ labels, timeMs }) => (labels.equals(up) ? timeMs : []));
+  /** Resolves to the samples of `up` for this target and others. */
+  #searchUps(target: ScrapeTarget, fromMs: number, toMs: number, queue: Queue): Promise<SamplesBySeries> {
+    const key = JSON.stringify([queue, target.tenant, target.job.name]);
+    const latest = this.#latestSearches.get(key);
+    if (latest?.search.join(target, fromMs, toMs)) return latest.found;
+    const search = new UpSearch(target, fromMs, toMs);
+    const found = this.#ask(queue, () => this.#select(target, ...search.begin())).then((samples = []) => {
+      if (this.#latestSearches.get(key)?.search === search) this.#latestSearches.delete(key);
+      return Map.groupBy(samples, ({ labels }) => labels.key());
+    });
+    this.#latestSearches.set(key, { search, found });
+    return found;
   }
 
   async #recentTimesOfUp(target: ScrapeTarget, toMs: number, queue: Queue): Promise<number[]> {
-    return (
-      (await this.#ask(queue, () => this.#timesOfUp(target, toMs - lookBackMs - 4 * target.intervalMs, toMs))) ?? []
-    );
+    const fromMs = toMs - lookBackMs - 4 * target.intervalMs;
+    const samples = (await this.#searchUps(target, fromMs, toMs, queue)).get(upOf(target).key()) ?? [];
+    return samples.map(({ timeMs }) => timeMs).filter((timeMs) => timeMs >= fromMs && timeMs <= toMs);
   }
 
   /** The time of the latest scrape that any member has stored. −∞ if there is none lately. */
@@ -104,12 +118,15 @@ export class StoredScrapes {
 
   /** Whether something else writes the series of this target too. */
   async hasOtherWriter(target: ScrapeTarget, fromMs: number, toMs: number): Promise<boolean> {
-    return !(await this.#timesOfUp(target, fromMs, toMs)).every(isTimeOf(target));
+    const [up, isOwn] = [upOf(target), isTimeOf(target)];
+    const samples = await this.#select(target, matchersFor([up]), fromMs, toMs);
+    return samples.some(({ labels, timeMs }) => labels.equals(up) && !isOwn(timeMs));
   }
 
   async countAt(target: ScrapeTarget, metric: string, slotMs: number): Promise<number> {
     const timeMs = new TargetSlots(target).timeOf(slotMs);
-    return (await this.#samplesOf(target, metric, timeMs, timeMs)).length;
+    const matchers = matchersFor([target.storedLabels.with(metricNameLabel, metric)]);
+    return (await this.#select(target, matchers, timeMs, timeMs)).length;
   }
 
   /**
@@ -163,8 +180,10 @@ export class StoredScrapes {
   ): AsyncGenerator<Iterable<LayoutEntry>> {
     if (layout) yield layoutEntries(layout).filter(({ isLiving }) => isLiving);
     for (const timeMs of timesMs.filter(Number.isFinite))
-      for await (const page of this.#read(target, keptLabelsOf(target), timeMs, timeMs))
-        yield page.values().map(({ labels }) => entryOfStored(target, labels));
+      for await (const page of this.#ports.storage.read(target.tenant, keptLabelsOf(target), timeMs, timeMs))
+        yield this.#samplesIn(page, `target ${target.labels}`)
+          .values()
+          .map(({ labels }) => entryOfStored(target, labels));
   }
 }
 

@@ -315,6 +315,21 @@ test('series continue those of a Prometheus, and what ends during a restart is m
   await valuesAre(second.url, 'count(h or brief or {at!=""}) or lasting{__replica__=""}', [2]);
 });
 
+test('targets that share a query after a restart each end their own series, whatever their labels hold', async (t) => {
+  let body = 'lasting 1\nbrief 1\n';
+  const address = await serve(t, (_, response) => response.writeHead(200, textType).end(body));
+  const groups = ['a', 'a|b', '(a)', 'a\\', '[::1]:80', '.*', '"\n', 'ä😀'].flatMap((instance) =>
+    [{}, { zone: instance }, { 'my.zone': 'x' }].map((more) => ({ targets: [address], labels: { instance, ...more } })),
+  );
+  const [directory, config] = [scratchFolder(), configOf([{ job_name: 'a', static_configs: groups }])];
+  const first = await start(t, config, undefined, directory);
+  await valuesAre(first.url, 'count(brief)', [groups.length]);
+  await first.stop();
+  body = 'lasting 2\n';
+  const second = await start(t, config, undefined, directory);
+  await valuesAre(second.url, 'count(brief) or sum(lasting)', [2 * groups.length]);
+});
+
 test('members share targets, answer for all, go on for one that is killed, and end the series of removed targets', async (t) => {
   const address = await serve(t, ({ url }, response) =>
     response.writeHead(200, textType).end(`m 1\ninfo{path="${url}"} 1\n`),

@@ -2,9 +2,8 @@
 // are scattered (census.ts), the coordinator first takes a census: a summary, and the list of all series only if that is not enough. The
 // owners then aggregate the leads, and the coordinator makes one more fragment from the samples of the series that have none.
 import { hasCode } from '../../base/index.ts';
-import type { Labels, Tenants } from '../../model/index.ts';
+import { type Labels, matchersFor, type Tenants } from '../../model/index.ts';
 import type { Hints } from '../known-selectors.ts';
-import { matchersFor } from '../pairs/paired-queryable.ts';
 import type { ReplicaLabels } from '../pairs/replica-labels.ts';
 import { neighbourMs } from '../pairs/shown-samples.ts';
 import { CountedControl } from '../query-control.ts';

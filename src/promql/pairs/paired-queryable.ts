@@ -3,13 +3,13 @@
 //
 // Which samples count depends on their neighbours, so copies are selected for a wider range than the query asks for. Five minutes more are
 // enough for most. Series that are scraped less often are selected again, for a range that holds their neighbours.
-import { hourMs, kib } from '../../base/index.ts';
+import { hourMs } from '../../base/index.ts';
 import {
   bytesOfIndexes,
   derivedList,
   factOf,
   type Labels,
-  Matcher,
+  matchersFor,
   type RollupField,
   type Rollups,
   RollupUniter,
@@ -33,7 +33,6 @@ import { clipped, CopiesReader, widened } from './unite-copies.ts';
 
 /** The further ranges that are tried. The first spares a day of samples if a frequent scrape has only paused. */
 const furtherReachesMs = [hourMs, intervalMaxMs];
-const patternLengthMax = 64 * kib;
 
 /** What the pairs of a request share. */
 interface PairReading {
@@ -189,16 +188,6 @@ export class PairedQueryable implements Queryable {
   labelValues(name: string, request: LabelRequest, control: QueryControl): Promise<string[]> {
     return this.#inner.labelValues(name, request, control);
   }
-}
-
-/** Matchers that hold for all these series, and for few others. */
-export function matchersFor(series: readonly Labels[]): Matcher[] {
-  return (series[0]?.entries() ?? []).flatMap(([name, value]) => {
-    const values = new Set(series.map((labels) => labels.get(name)));
-    if (values.size === 1) return new Matcher(name, '=', value);
-    const pattern = Array.from(values, (each) => each.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')).join('|');
-    return pattern.length > patternLengthMax ? [] : new Matcher(name, '=~', pattern);
-  });
 }
 
 function pairsOf(series: readonly SelectedSeries[], reading: PairReading): Pair[] {

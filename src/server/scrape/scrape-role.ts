@@ -7,7 +7,7 @@ import { answerQuestion, Scraper } from '../../scrape/index.ts';
 import type { ScrapeJob } from '../../scrape/settings/index.ts';
 import type { RoleContext } from '../role.ts';
 import { scrapeFamilies } from './metrics.ts';
-import { readInPages } from './paged-reads.ts';
+import { readInPages, readPage } from './paged-reads.ts';
 import type { ScrapeHandlers, ScrapeListener, ScrapeStart } from './protocol.ts';
 
 export async function startScrapeRole({ ports, channel, start }: RoleContext): Promise<void> {
@@ -42,6 +42,7 @@ export async function startScrapeRole({ ports, channel, start }: RoleContext): P
     ...given,
     storage: {
       append: (tenant, body, upsCount) => main.call('append', { tenant, body, upsCount }, [body.buffer]),
+      select: (tenant, ...what) => readPage((query) => main.call('query', { tenant, query }), ...what),
       read: (tenant, ...what) => readInPages((query) => main.call('query', { tenant, query }), ...what),
     },
     members: { view: (knownHash) => main.call('view', knownHash), tell: (messages) => main.notify('tell', messages) },
