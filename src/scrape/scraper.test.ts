@@ -114,6 +114,16 @@ test('a member ends the old pods of a large rollout within a minute, although ea
   assert.deepEqual(ended.map(({ labels }) => labels.get('instance')).sort(), pods('old').sort());
 });
 
+test('after missed slots, a member ends series without reading back its own last scrape', async () => {
+  for (const targets of [['a'], []]) {
+    const bench = new ScrapeBench(64 * mib, ['one:1', 'two:1']);
+    await bench.run(minuteMs, fixed('a'));
+    Object.assign(bench, { aheadMs: minuteMs, answerOf: () => 'other 1\n' });
+    await bench.run(minuteMs, fixed(...targets));
+    assert.deepEqual([bench.marked.includes('m'), bench.readBacksCount], [true, 0]);
+  }
+});
+
 test('two targets with the same labels do not mark each other, until one is gone', async () => {
   const bench = new ScrapeBench();
   bench.answerOf = byPlace;

@@ -132,11 +132,12 @@ export class StoredScrapes {
   /**
    * A stale marker at this slot for each series of the last scrape before it that the layout lacks. That scrape may be of a predecessor:
    * a target with the same labels that ended while this process did not run. `twins` mark their series themselves.
+   * The caller has already compared the layout with the scrapes at `knownMs`.
    */
   async markersFor(
     target: ScrapeTarget,
     slotMs: number,
-    layout: Uint8Array,
+    { layout, timesMs: knownMs }: Required<ScrapedSeries>,
     twins: readonly ScrapeTarget[],
   ): Promise<ScrapeBatch | undefined> {
     const timeMs = new TargetSlots(target).timeOf(slotMs);
@@ -144,8 +145,9 @@ export class StoredScrapes {
     const ownMs = Math.max(...timesMs.filter(isTimeOf(target)));
     const ofOthers = timesMs.filter((each) => each > ownMs && !twins.some((twin) => isTimeOf(twin)(each)));
     const predecessorMs = ownMs < timeMs - target.intervalMs ? Math.max(...ofOthers) : -Infinity;
-    if (Math.max(ownMs, predecessorMs) === -Infinity) return undefined;
-    return this.markers(target, { timesMs: [ownMs, predecessorMs] }, { layout }, timeMs, 'living');
+    const unknownMs = [ownMs, predecessorMs].filter((each) => Number.isFinite(each) && !knownMs.includes(each));
+    if (unknownMs.length === 0) return undefined;
+    return this.markers(target, { timesMs: unknownMs }, { layout }, timeMs, 'living');
   }
 
   /** The same for the series of this slot that the next one lacks, if that is stored. */

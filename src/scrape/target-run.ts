@@ -183,9 +183,10 @@ export class TargetRun {
     { batch, layout, ...outcome }: ScrapeResult,
   ): void {
     const { team, outbox, stored, counts, twinsOf } = this.#context;
-    if (!this.#knowsSlotBefore(slotMs, outcome.seriesHash)) {
+    if (!this.#knowsSlot(slotMs - target.intervalMs, outcome.seriesHash)) {
       const twins = twinsOf(this).map((twin) => twin.target);
-      void stored.markersFor(target, slotMs, layout, twins).then((markers) => outbox.send(target.tenant, markers));
+      const known = { layout, timesMs: this.#knownTimes(outcome.seriesHash) };
+      void stored.markersFor(target, slotMs, known, twins).then((markers) => outbox.send(target.tenant, markers));
     }
     // As in Prometheus, a target that is down keeps the metadata of its last answer.
     const descriptionKey = outcome.descriptionKey || (this.last?.descriptionKey ?? '');
@@ -209,13 +210,19 @@ export class TargetRun {
     });
   }
 
-  /** Whether each series of the slot before is in the old layout, or in the new answer. */
-  #knowsSlotBefore(slotMs: number, seriesHash: number | undefined): boolean {
+  /** Whether each series of an earlier slot is in the old layout, or in the new answer. */
+  #knowsSlot(slotMs: number, seriesHash: number | undefined): boolean {
     const { stored } = this.duty;
     const own = this.layout === noLayout ? undefined : this.last;
-    const beforeMs = slotMs - this.slots.intervalMs;
-    if (stored.slotMs === beforeMs) return stored.seriesHash === seriesHash || stored.seriesHash === own?.seriesHash;
-    return own !== undefined && (own.slotMs === beforeMs || this.#context.team.isAlone);
+    if (stored.slotMs === slotMs) return stored.seriesHash === seriesHash || stored.seriesHash === own?.seriesHash;
+    return own !== undefined && (own.slotMs === slotMs || this.#context.team.isAlone);
+  }
+
+  /** The scrapes that need not be read back after missed slots. Reading them would add to the overload that caused the gap. */
+  #knownTimes(seriesHash: number | undefined): number[] {
+    return [this.last?.slotMs ?? -Infinity, this.duty.stored.slotMs]
+      .filter((slotMs) => this.#knowsSlot(slotMs, seriesHash))
+      .map((slotMs) => this.slots.timeOf(slotMs));
   }
 
   #end(goneMs: number): void {
@@ -225,7 +232,7 @@ export class TargetRun {
     const isOwed = this.last !== undefined || (rank !== undefined && endedMs <= stored.slotMs);
     // Other members may learn much later that it is gone.
     for (const twin of twinsOf(this)) twin.aloneSinceMs = team.clock.nowMs() + (team.isAlone ? 0 : lookBackMs);
-    const isLayoutEnough = this.#knowsSlotBefore(goneMs, undefined);
+    const isLayoutEnough = this.#knowsSlot(goneMs - this.slots.intervalMs, undefined);
     // A new interval replaces every target of a job. Nearly all keep their series, and storage need not be asked about those.
     const hasSameSeries = ({ isGone, last, duty }: TargetRun): boolean =>
       !isGone && (last ?? duty.stored).seriesHash === this.last?.seriesHash;
@@ -238,13 +245,14 @@ export class TargetRun {
     const { team, outbox, stored } = this.#context;
     const { target } = this;
     const endMs = this.slots.timeOf(goneMs);
+    const knownMs = this.#knownTimes(undefined);
     const lastMs = team.isAlone && isLayoutEnough ? -Infinity : await stored.lastTime(target, team.clock.nowMs());
     // A member that has lost the whole job gets no notes about it.
     if (lastMs >= endMs) return;
     const twinsMs = await this.#timesOfTwins(endMs - target.intervalMs);
     if (!twinsMs) return;
     const timeMs = twinsMs.length > 0 ? Math.max(...twinsMs) : endMs;
-    const ended = { layout, timesMs: isLayoutEnough ? [] : [lastMs] };
+    const ended = { layout, timesMs: isLayoutEnough || knownMs.includes(lastMs) ? [] : [lastMs] };
     const markers = await stored.markers(target, ended, { timesMs: twinsMs }, timeMs);
     outbox.send(target.tenant, markers, { onStored: () => team.note(target, 'ended', goneMs) });
   }
