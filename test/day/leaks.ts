@@ -119,6 +119,7 @@ export async function runLeaks({ t, folder, names, findings, checkout }: Setting
   const nodes = [await room.singleNode(settings), ...(await room.cluster(settings))];
   await startAll(nodes, load);
   await followed(nodes, load);
+  const watches = nodes.map((node) => new QuietWatch(node));
   let replacedCount = 0;
 
   async function usageAfter(count: number): Promise<Usage[]> {
@@ -136,8 +137,12 @@ export async function runLeaks({ t, folder, names, findings, checkout }: Setting
     }
     // Connections close, and the series of the last rule end.
     await sleep(3 * size.ruleIntervalMs);
+    findings.add(watches.flatMap((watch) => watch.readLog(false)));
     const usages = [];
     for (const node of nodes) usages.push(await usageOf(node, load));
+    // Walking its heaps pauses a member, on a slow machine for so long that its peers end their connections.
+    await sleep(size.ruleIntervalMs);
+    findings.add(watches.flatMap((watch) => watch.readLog(true)));
     return usages;
   }
 
@@ -151,6 +156,6 @@ export async function runLeaks({ t, folder, names, findings, checkout }: Setting
       findings.note(`${node.name}, ${subject}: ${detail}`);
       if (amount > before + slack[unit]) leaks.push({ server: node.name, kind: 'leaks', subject, detail });
     }
-    findings.add([...leaks, ...new QuietWatch(node).readLog(false)]);
+    findings.add(leaks);
   }
 }
