@@ -16,13 +16,14 @@ import { type Server, ServerRoom, startAll } from './servers.ts';
 const size: LoadSize = {
   scrapeIntervalMs: 5 * secondMs,
   ruleIntervalMs: 10 * secondMs,
-  podsCount: 1000,
+  podsCount: 10,
   hostsCount: 2,
   queuesCount: 1,
   moreText: () => '',
   moreRules: {},
 };
 const [firstCount, lastCount] = [2000, 20_000];
+const rolloutCount = 1000;
 const flushEveryCount = 2000;
 /** Growth that is no leak: compiled code and the lists of recent queries take up to 3 MiB. A target that stays would take some KiB. */
 const slack = { 'heap bytes': 4 * mib, timers: 50, descriptors: 30 };
@@ -31,30 +32,11 @@ const lastingRoles = ['main', 'ingester', 'scrape', 'rules'];
 
 type Usage = Map<string, { readonly unit: keyof typeof slack; readonly amount: number }>;
 
-/** The running pods, by the sockets that lead to them. A member keeps one for five minutes after it has stood in for another. */
-function podSocketsOf(pid: number, { pods }: Load): Map<string, string> {
-  const hexOf = (ip: string): string =>
-    Buffer.from(ip.split('.').map(Number).toReversed()).toString('hex').toUpperCase();
-  const running = new Set(pods.map(({ ip }) => hexOf(ip)));
-  const rows = readFileSync(`/proc/${pid}/net/tcp`, 'utf8')
-    .split('\n')
-    .map((row) => row.trim().split(/\s+/));
-  return new Map(
-    rows.flatMap(({ 2: remote = '', 9: inode }) =>
-      running.has(remote.slice(0, 8)) ? [[`socket:[${inode}]`, remote]] : [],
-    ),
-  );
-}
-
-/** Without those of data files that exist, whose number follows flushes and merges, and without one connection to each running pod. */
-function descriptorsCountOf(pid: number, load: Load): number {
-  const [sockets, connected] = [podSocketsOf(pid, load), new Set<string | undefined>([undefined])];
+/** Without those of data files that exist, whose number follows flushes and merges. */
+function descriptorsCountOf(pid: number): number {
   const isCounted = (name: string): boolean => {
     try {
-      const target = readlinkSync(`/proc/${pid}/fd/${name}`);
-      const isFirstToPod = !connected.has(sockets.get(target));
-      connected.add(sockets.get(target));
-      return !isFirstToPod && !/\/parts\/.*(?<!\(deleted\))$/.test(target);
+      return !/\/parts\/.*(?<!\(deleted\))$/.test(readlinkSync(`/proc/${pid}/fd/${name}`));
     } catch {
       // It was closed meanwhile.
       return false;
@@ -63,7 +45,7 @@ function descriptorsCountOf(pid: number, load: Load): number {
   return readdirSync(`/proc/${pid}/fd`).filter(isCounted).length;
 }
 
-async function usageOf({ folder, process: { pid } }: Server, load: Load): Promise<Usage> {
+async function usageOf({ folder, process: { pid } }: Server): Promise<Usage> {
   const file = join(folder, 'threads');
   writeFileSync(file, '');
   process.kill(pid, 'SIGUSR2');
@@ -78,7 +60,7 @@ async function usageOf({ folder, process: { pid } }: Server, load: Load): Promis
     ),
   );
   await sleep(size.scrapeIntervalMs);
-  const usage: Usage = new Map([['the process', { unit: 'descriptors', amount: descriptorsCountOf(pid, load) }]]);
+  const usage: Usage = new Map([['the process', { unit: 'descriptors', amount: descriptorsCountOf(pid) }]]);
   for (const [role, threads] of Map.groupBy(read(), (thread) => thread.role)) {
     usage.set(`the heap of ${role}`, {
       unit: 'heap bytes',
@@ -121,28 +103,37 @@ export async function runLeaks({ t, folder, names, findings, checkout }: Setting
   await followed(nodes, load);
   const watches = nodes.map((node) => new QuietWatch(node));
   let replacedCount = 0;
+  const readLogs = (isDisturbed: boolean): void => findings.add(watches.flatMap((watch) => watch.readLog(isDisturbed)));
+
+  async function rollOut(podsCount: number): Promise<void> {
+    const old = load.pods.splice(0);
+    while (load.pods.length < podsCount) load.pods.push(await load.startExporter(load.newName('pod')));
+    for (const node of nodes) node.takeFiles(load);
+    await followed(nodes, load);
+    for (const pod of old) pod.stop();
+    readLogs(false);
+  }
 
   async function usageAfter(count: number): Promise<Usage[]> {
     while (replacedCount < count) {
-      const old = [];
-      for (; old.length < size.podsCount; replacedCount++) old.push(await load.replacePod());
+      replacedCount += rolloutCount;
       load.jobKeys.set('pods', { sample_limit: 1000 + replacedCount });
       load.groups.set('changing', [{ record: `job:${load.newName('pods')}:count`, expr: 'count(up)' }]);
-      for (const node of nodes) node.takeFiles(load);
-      await followed(nodes, load);
-      for (const pod of old) pod.stop();
+      await rollOut(rolloutCount);
       if (replacedCount % flushEveryCount !== 0) continue;
       await Promise.all(nodes.map((node) => node.post('/internal/flush')));
       findings.note(`${replacedCount} targets are replaced`);
     }
+    // With many pods, a member's usage would depend on how many it has taken over from those that were probed before it.
+    await rollOut(size.podsCount);
     // Connections close, and the series of the last rule end.
     await sleep(3 * size.ruleIntervalMs);
-    findings.add(watches.flatMap((watch) => watch.readLog(false)));
+    readLogs(false);
     const usages = [];
-    for (const node of nodes) usages.push(await usageOf(node, load));
+    for (const node of nodes) usages.push(await usageOf(node));
     // Walking its heaps pauses a member, on a slow machine for so long that its peers end their connections.
     await sleep(size.ruleIntervalMs);
-    findings.add(watches.flatMap((watch) => watch.readLog(true)));
+    readLogs(true);
     return usages;
   }
 
