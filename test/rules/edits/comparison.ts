@@ -2,7 +2,8 @@
 // each team. Then each recorded series, each series of ALERTS and the notifications of each alert must go through the same states on both.
 //
 // Times are not compared, because groups have other slots there. A round lasts until both are at rest, so a busy machine only needs longer.
-// One difference is allowed, and demanded: if a rule has only moved, nothing changes on the node. See docs/operating/rules.md.
+// Two differences are allowed (docs/operating/rules.md). If a rule has only moved, nothing must change on the node. And if the node has
+// filled in slots that it had skipped, a change may show there, be gone at the slot after them, and come again.
 import assert from 'node:assert/strict';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -38,14 +39,20 @@ type Courses = ReadonlyMap<string, Course>;
 
 const roundMsMax = 3 * minuteMs;
 
-/** `changes`: by team. */
-function compare(ours: Courses, theirs: Courses, changes: ReadonlyMap<string, Change>): Omit<Outcome, 'counts'> {
+/** `changes`: by team. `skippingTeams`: those with a group that the node has skipped slots of. */
+function compare(
+  ours: Courses,
+  theirs: Courses,
+  changes: ReadonlyMap<string, Change>,
+  skippingTeams: readonly string[],
+): Omit<Outcome, 'counts'> {
   const [differences, courses] = [[] as string[], { agreed: 0, interrupted: 0 }];
   for (const [key, { team }] of new Map([...ours, ...theirs])) {
     const [got = [absent], reference = [absent]] = [ours.get(key)?.states, theirs.get(key)?.states];
     const { what, isMove } = changes.get(team) ?? assert.fail(`${key} belongs to no team`);
     const expected = isMove ? [...new Set([reference[0], reference.at(-1)])] : reference;
-    if (!isDeepStrictEqual(got, expected))
+    const hasOnlyRepeated = isDeepStrictEqual([...new Set(got)], expected) && got.at(-1) === expected.at(-1);
+    if (!isDeepStrictEqual(got, expected) && !(hasOnlyRepeated && skippingTeams.includes(team)))
       differences.push(`${what}: ${key}: ${got.join(', ')}; in Prometheus ${reference.join(', ')}`);
     else if (reference.length > 1) courses[isMove ? 'interrupted' : 'agreed']++;
   }
@@ -92,6 +99,8 @@ class Comparison {
   /** Both were at rest at `startMs`. Returns the time at which they are so again. */
   async #round(changes: ReadonlyMap<string, Change>, startMs: number, outcome: Outcome): Promise<number> {
     for (const ruler of this.#rulers) ruler.forgetNotifications();
+    const node = this.#rulers[0] as Ruler;
+    const earlierSkips = await node.skips();
     await this.#apply();
     // Longer than a removal waits, and than any step from one rule to the next.
     const restMs = (2 * (this.#plan.shortSeconds + 1) + 2) * secondMs;
@@ -104,7 +113,8 @@ class Comparison {
       if (endMs < appliedMs) continue;
       const all = await Promise.all(this.#rulers.map((ruler) => ruler.courses(startMs, endMs)));
       if (!isDeepStrictEqual(all, last)) [last, changedMs] = [all, endMs];
-      const { differences, courses } = compare(all[0] as Courses, all[1] as Courses, changes);
+      const skippingTeams = [...(await node.skips())].flatMap(([line, team]) => (earlierSkips.has(line) ? [] : team));
+      const { differences, courses } = compare(all[0] as Courses, all[1] as Courses, changes, skippingTeams);
       // What is only late gets more time.
       if (endMs < changedMs + (differences.length > 0 ? 3 : 1) * restMs) continue;
       outcome.differences.push(...differences);

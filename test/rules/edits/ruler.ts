@@ -88,6 +88,13 @@ export class Ruler {
     return Math.min(...rules.map(({ lastEvaluation }) => Date.parse(lastEvaluation))) - offsetMs;
   }
 
+  /** Of a node. The team of each group that has skipped slots, by its line in /metrics, which changes when it skips more. */
+  async skips(): Promise<Map<string, string>> {
+    const text = await (await fetch(`${this.url}/metrics`)).text();
+    const lines = text.matchAll(/^timbala_rule_slots_missed_total\{.*-(t\d+)\.yml".*\} [1-9]\d*$/gm);
+    return new Map(lines.map(([line, team = '']) => [line, team]));
+  }
+
   /** From now on, the courses of notifications begin with their present state. */
   forgetNotifications(): void {
     for (const { states } of this.#notified.values()) states.splice(0, states.length - 1);
