@@ -28,7 +28,7 @@ const flushEveryCount = 2000;
 /** Growth that is no leak: compiled code and the lists of recent queries take up to 3 MiB. A target that stays would take some KiB. */
 const slack = { 'heap bytes': 4 * mib, timers: 50, descriptors: 30 };
 /** These threads live as long as the node. Others come and go, and are compared if they are there both times. */
-const lastingRoles = ['main', 'ingester', 'scrape', 'rules'];
+const lastingRoles = ['main', 'ingester', 'scrape', 'rules', 'query'];
 
 type Usage = Map<string, { readonly unit: keyof typeof slack; readonly amount: number }>;
 
