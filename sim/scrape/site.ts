@@ -186,7 +186,7 @@ export class SimMember {
         .filter(({ labels }) => matchers.every((matcher) => matcher.matchesLabels(labels)))
         .flatMap(({ labels, values }) =>
           [...values].flatMap(([timeMs, value]) =>
-            value !== 'stale' && timeMs >= fromMs && timeMs <= toMs ? { labels, timeMs } : [],
+            value !== 'stale' && timeMs >= fromMs && timeMs <= toMs ? { labels, timeMs, value } : [],
           ),
         );
     };
@@ -199,8 +199,8 @@ export class SimMember {
         return [];
       },
       select,
-      async *read(tenant, labels, fromMs, toMs) {
-        yield select(tenant, matchersFor([labels]), fromMs, toMs);
+      async *read(tenant, labels, timeMs) {
+        yield select(tenant, matchersFor([labels]), timeMs, timeMs);
       },
     };
   }

@@ -5,7 +5,11 @@ import type { Clock, Hashes, HttpClient, Log, OperatorFiles, Random, StreamingCl
 export interface StoredSample {
   readonly labels: Labels;
   readonly timeMs: number;
+  readonly value: number;
 }
+
+/** So many series fit into the result of one query. */
+export const seriesPerPage = 5000;
 
 /** Some samples, or why they can never be read. */
 export type StoredPage = readonly StoredSample[] | { readonly error: string };
@@ -18,8 +22,8 @@ export interface ScrapeStorage {
   append(tenant: string, body: Uint8Array, upsCount: number): Promise<readonly string[]>;
   /** The samples of a few series, in a closed range, without stale markers. Throws if it should be tried again. */
   select(tenant: string, matchers: readonly Matcher[], fromMs: number, toMs: number): Promise<StoredPage>;
-  /** The same for all series that have the labels of a target, however many they are. */
-  read(tenant: string, labels: Labels, fromMs: number, toMs: number): AsyncIterable<StoredPage>;
+  /** The same for all series that have the labels of a target, at one time, however many they are. */
+  read(tenant: string, labels: Labels, timeMs: number, seriesCount: number): AsyncIterable<StoredPage>;
 }
 
 /** A single node is a cluster of one. */

@@ -1,3 +1,3 @@
 export { answerQuestion } from './answers.ts';
-export type * from './contracts.ts';
+export * from './contracts.ts';
 export { Scraper } from './scraper.ts';

@@ -94,14 +94,19 @@ test('a target that goes between a restart and its first scrape is marked', asyn
 });
 
 test('the markers of a target that has gone do not wait for the questions of all others after a restart', async () => {
-  const others = Array.from({ length: 100 }, (_, index) => `other-${index}`);
+  // Targets with different intervals share no query.
+  const others = Array.from({ length: 100 }, (_, index) => ({
+    targets: [`other-${index}`],
+    labels: { __scrape_interval__: `${10_001 + index}ms` },
+  }));
+  const [withIt, withoutIt] = [{ static_configs: [{ targets: ['a'] }, ...others] }, { static_configs: others }];
   const before = new ScrapeBench();
-  await before.run(minuteMs, fixed('a', ...others));
+  await before.run(minuteMs, withIt);
   const bench = Object.assign(new ScrapeBench(), { aheadMs: minuteMs, readMs: 2000 });
   bench.stored.push(...before.stored);
-  await bench.run(20_000, fixed(...others));
-  await bench.run(10, fixed('a', ...others));
-  await bench.run(40_000, fixed(...others));
+  await bench.run(20_000, withoutIt);
+  await bench.run(10, withIt);
+  await bench.run(40_000, withoutIt);
   assert.equal(bench.up().at(-1)?.value, 'stale');
 });
 
@@ -112,6 +117,28 @@ test('a member ends the old pods of a large rollout within a minute, although ea
   await bench.run(minuteMs, fixed(...pods('new')));
   const ended = bench.stored.filter(({ labels, value }) => labels.metricName === 'm' && value === 'stale');
   assert.deepEqual(ended.map(({ labels }) => labels.get('instance')).sort(), pods('old').sort());
+});
+
+const hosts = Array.from({ length: 250 }, (_, index) => `host-${index}`);
+
+/** The instances whose series `m` is marked within a minute of a restart, after which no target has it. */
+async function markedAfterRestart(storage: Partial<ScrapeBench>): Promise<string[]> {
+  const before = new ScrapeBench();
+  await before.run(15_000, fixed(...hosts));
+  const bench = Object.assign(new ScrapeBench(), { aheadMs: minuteMs, answerOf: () => 'other 1\n' }, storage);
+  bench.stored.push(...before.stored);
+  await bench.run(minuteMs, fixed(...hosts));
+  const marked = bench.stored.filter(({ value }) => value === 'stale');
+  assert.ok(marked.every(({ labels }) => labels.metricName === 'm'));
+  return marked.map(({ labels }) => labels.get('instance')).sort();
+}
+
+test('targets whose series only storage knows share their queries', async () => {
+  assert.deepEqual(await markedAfterRestart({ readMs: 2000 }), hosts.toSorted());
+});
+
+test('targets whose shared query is too large are read one by one', async () => {
+  assert.deepEqual(await markedAfterRestart({ readSamplesMax: 30 }), hosts.toSorted());
 });
 
 test('after missed slots, a member ends series without reading back its own last scrape', async () => {

@@ -5,13 +5,13 @@ import { type Labels, type Matcher, matchersFor, metricNameLabel } from '../mode
 import { sleep } from '../ports/index.ts';
 import type { WorkPacer } from '../targets/discovery/index.ts';
 import { type LayoutEntry, layoutEntries } from '../wasm/index.ts';
-import type { ScrapePorts, StoredPage, StoredSample } from './contracts.ts';
+import { type ScrapePorts, seriesPerPage, type StoredPage, type StoredSample } from './contracts.ts';
 import { StaleMarkers } from './markers.ts';
 import type { ScrapeBatch } from './reading/batch.ts';
 import { entryOfStored } from './reading/series-labels.ts';
+import { type SearchResult, SharedSearch, type TargetSelection } from './shared-search.ts';
 import { TargetSlots } from './sharing/slots.ts';
 import type { ScrapeTarget } from './target.ts';
-import { upOf, UpSearch } from './up-search.ts';
 
 /** After this time, queries no longer show a series, so it needs no marker. */
 export const lookBackMs = 5 * minuteMs;
@@ -28,7 +28,12 @@ interface ScrapedSeries {
 /** What a question is about. Until a target that has ended is marked, sums count it beside its successor, so that is urgent. */
 type Queue = 'living' | 'ended';
 
-type SamplesBySeries = ReadonlyMap<string, readonly StoredSample[]>;
+interface FoundScrape {
+  readonly timeMs: number;
+  readonly seriesCount: number;
+  /** Missing if they must be read by queries of their own. */
+  readonly samples?: readonly StoredSample[];
+}
 
 type Ports = Pick<ScrapePorts, 'clock' | 'log' | 'storage'>;
 
@@ -39,8 +44,11 @@ export class StoredScrapes {
   readonly #pacer: WorkPacer;
   /** After a start, every target has a question. One at a time in each queue leaves the query workers to clients and rules. */
   readonly #lastTurns: Record<Queue, Promise<unknown>> = { living: Promise.resolve(), ended: Promise.resolve() };
-  /** For each queue and job, until it is answered. */
-  readonly #latestSearches = new Map<string, { readonly search: UpSearch; readonly found: Promise<SamplesBySeries> }>();
+  /** For each queue, job and kind of question, until it is answered. */
+  readonly #latestSearches = new Map<
+    string,
+    { readonly search: SharedSearch; readonly result: Promise<SearchResult | undefined> }
+  >();
 
   constructor(ports: Ports, pacer: WorkPacer) {
     this.#ports = ports;
@@ -91,24 +99,27 @@ export class StoredScrapes {
     );
   }
 
-  /** Resolves to the samples of `up` for this target and others. */
-  #searchUps(target: ScrapeTarget, fromMs: number, toMs: number, queue: Queue): Promise<SamplesBySeries> {
-    const key = JSON.stringify([queue, target.tenant, target.job.name]);
-    const latest = this.#latestSearches.get(key);
-    if (latest?.search.join(target, fromMs, toMs)) return latest.found;
-    const search = new UpSearch(target, fromMs, toMs);
-    const found = this.#ask(queue, () => this.#select(target, ...search.begin())).then((samples = []) => {
-      if (this.#latestSearches.get(key)?.search === search) this.#latestSearches.delete(key);
-      return Map.groupBy(samples, ({ labels }) => labels.key());
-    });
-    this.#latestSearches.set(key, { search, found });
-    return found;
+  /** In one query with other targets of the job. Undefined if storage has not answered in time. */
+  async #search(target: ScrapeTarget, selection: TargetSelection, queue: Queue): Promise<StoredPage | undefined> {
+    const { tenant, job, intervalMs } = target;
+    const key = JSON.stringify([queue, tenant, job.name, intervalMs, selection.labels.metricName]);
+    let latest = this.#latestSearches.get(key);
+    if (!latest?.search.join(selection)) {
+      const search = new SharedSearch(selection, intervalMs);
+      const question = () => search.run((...what) => this.#ports.storage.select(tenant, ...what));
+      latest = { search, result: this.#ask(queue, question) };
+      this.#latestSearches.set(key, latest);
+    }
+    const result = await latest.result;
+    if (this.#latestSearches.get(key) === latest) this.#latestSearches.delete(key);
+    return result?.(selection);
   }
 
   async #recentTimesOfUp(target: ScrapeTarget, toMs: number, queue: Queue): Promise<number[]> {
-    const fromMs = toMs - lookBackMs - 4 * target.intervalMs;
-    const samples = (await this.#searchUps(target, fromMs, toMs, queue)).get(upOf(target).key()) ?? [];
-    return samples.map(({ timeMs }) => timeMs).filter((timeMs) => timeMs >= fromMs && timeMs <= toMs);
+    const [up, fromMs] = [upOf(target), toMs - lookBackMs - 4 * target.intervalMs];
+    const page = await this.#search(target, { labels: up, fromMs, toMs, seriesCount: 1 }, queue);
+    const samples = this.#samplesIn(page ?? [], `job ${target.job.name}`);
+    return samples.filter(({ labels }) => labels.equals(up)).map(({ timeMs }) => timeMs);
   }
 
   /** The time of the latest scrape that any member has stored. −∞ if there is none lately. */
@@ -159,35 +170,64 @@ export class StoredScrapes {
   }
 
   /** A stale marker at this time for each series of `ended` that is not `living`. Undefined if storage has not answered in time. */
-  markers(
+  async markers(
     target: ScrapeTarget,
     ended: ScrapedSeries,
     living: ScrapedSeries,
     timeMs: number,
     queue: Queue = 'ended',
   ): Promise<ScrapeBatch | undefined> {
+    const find = ({ timesMs = [] }: ScrapedSeries) =>
+      Promise.all(timesMs.filter(Number.isFinite).map((each) => this.#findScrape(target, each, queue)));
+    const [ofLiving, ofEnded] = await Promise.all([find(living), find(ended)]);
+    if (!ofLiving.every((each) => each !== undefined) || !ofEnded.every((each) => each !== undefined)) return undefined;
     const make = async (): Promise<ScrapeBatch> => {
       const markers = new StaleMarkers(target.storedLabels, timeMs);
-      for await (const entries of this.#entriesOf(target, living)) await this.#pacer.run(markers.spare(entries));
-      for await (const entries of this.#entriesOf(target, ended)) await this.#pacer.run(markers.mark(entries));
+      for await (const entries of this.#entriesOf(target, living.layout, ofLiving))
+        await this.#pacer.run(markers.spare(entries));
+      for await (const entries of this.#entriesOf(target, ended.layout, ofEnded))
+        await this.#pacer.run(markers.mark(entries));
       return markers.finish();
     };
-    const needsStorage = [ended, living].some(({ timesMs }) => timesMs?.some(Number.isFinite));
-    return needsStorage ? this.#ask(queue, make) : make();
+    return [...ofLiving, ...ofEnded].every(({ samples }) => samples) ? make() : this.#ask(queue, make);
+  }
+
+  /** Undefined if storage has not answered in time. */
+  async #findScrape(target: ScrapeTarget, timeMs: number, queue: Queue): Promise<FoundScrape | undefined> {
+    const search = (labels: Labels, seriesCount: number) =>
+      this.#search(target, { labels, fromMs: timeMs, toMs: timeMs, seriesCount }, queue);
+    const labels = keptLabelsOf(target);
+    const counts = await search(labels.with(metricNameLabel, 'scrape_samples_post_metric_relabeling'), 1);
+    if (!counts) return undefined;
+    const seriesCount = this.#samplesIn(counts, `job ${target.job.name}`).reduce(
+      (sum, { value }) => sum + (value > 0 ? value : 0),
+      0,
+    );
+    if (seriesCount > seriesPerPage) return { timeMs, seriesCount };
+    const page = await search(labels, seriesCount);
+    // The error may be due to another target, which was much larger a moment earlier.
+    return page && ('error' in page ? { timeMs, seriesCount } : { timeMs, seriesCount, samples: page });
   }
 
   async *#entriesOf(
     target: ScrapeTarget,
-    { layout, timesMs = [] }: ScrapedSeries,
+    layout: Uint8Array | undefined,
+    scrapes: readonly FoundScrape[],
   ): AsyncGenerator<Iterable<LayoutEntry>> {
     if (layout) yield layoutEntries(layout).filter(({ isLiving }) => isLiving);
-    for (const timeMs of timesMs.filter(Number.isFinite))
-      for await (const page of this.#ports.storage.read(target.tenant, keptLabelsOf(target), timeMs, timeMs))
+    for (const { timeMs, seriesCount, samples } of scrapes) {
+      const pages = samples
+        ? [samples]
+        : this.#ports.storage.read(target.tenant, keptLabelsOf(target), timeMs, seriesCount);
+      for await (const page of pages)
         yield this.#samplesIn(page, `target ${target.labels}`)
           .values()
           .map(({ labels }) => entryOfStored(target, labels));
+    }
   }
 }
+
+const upOf = ({ storedLabels }: ScrapeTarget): Labels => storedLabels.with(metricNameLabel, 'up');
 
 /**
  * With `honor_labels`, series often have their own namespace or pod, as those of kube-state-metrics. If fewer labels also find another

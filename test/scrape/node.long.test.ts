@@ -316,7 +316,7 @@ test('series continue those of a Prometheus, and what ends during a restart is m
 });
 
 test('targets that share a query after a restart each end their own series, whatever their labels hold', async (t) => {
-  let body = 'lasting 1\nbrief 1\n';
+  let body = 'lasting 1\nbrief{zone="own"} 1\n';
   const address = await serve(t, (_, response) => response.writeHead(200, textType).end(body));
   const groups = ['a', 'a|b', '(a)', 'a\\', '[::1]:80', '.*', '"\n', 'ä😀'].flatMap((instance) =>
     [{}, { zone: instance }, { 'my.zone': 'x' }].map((more) => ({ targets: [address], labels: { instance, ...more } })),
