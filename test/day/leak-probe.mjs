@@ -1,14 +1,17 @@
-// Loaded into every thread of a node by `--import`. At SIGUSR2, each thread collects its garbage, and appends a line of JSON with what is
-// left to the file `threads` in the node's folder.
+// Loaded into every thread of a node by `--import`, with `--expose-gc`. At SIGUSR2, each thread collects its garbage, and appends a line
+// of JSON with what is left to the file `threads` in the node's folder.
 import { appendFileSync } from 'node:fs';
 import { Session } from 'node:inspector';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isWeakMap } from 'node:util/types';
 import { getHeapStatistics, queryObjects } from 'node:v8';
 import { isMainThread, workerData } from 'node:worker_threads';
 
 const Timeout = setTimeout(() => {}).constructor;
+const readingsCount = 8;
+const readingGapMs = 500;
 
-/** They fill with the series of the targets that have gone, but only up to their bounds, so they are no leak. */
-function emptyCaches() {
+function allObjects() {
   const session = new Session();
   session.connect();
   // Within one thread, the inspector answers at once.
@@ -19,26 +22,47 @@ function emptyCaches() {
   };
   const { result } = ask('evaluate', { expression: 'Object.prototype' });
   const { objects } = ask('queryObjects', { prototypeObjectId: result.objectId });
-  function empty() {
-    for (const each of this)
-      if (Object.getOwnPropertyDescriptor(each, Symbol.toStringTag)?.value === 'LRUCache') each.clear();
-  }
-  const { exceptionDetails } = ask('callFunctionOn', {
+  ask('callFunctionOn', {
     objectId: objects.objectId,
-    functionDeclaration: String(empty),
+    functionDeclaration: 'function () { globalThis.probed = this; }',
   });
-  if (exceptionDetails) throw new Error(exceptionDetails.exception.description);
   session.disconnect();
+  const { probed } = globalThis;
+  delete globalThis.probed;
+  return probed;
 }
 
-function report(file) {
-  emptyCaches();
-  // Node lists only timers that keep the process alive, and those of a node do not. This call also collects.
+const isCache = (object) => Object.getOwnPropertyDescriptor(object, Symbol.toStringTag)?.value === 'LRUCache';
+
+/** Returns a function that reads the size of the live heap. */
+function heapMeter() {
+  const objects = allObjects();
+  const [caches, weakMaps] = [objects.filter(isCache), objects.filter(isWeakMap)];
+  return () => {
+    // They fill with the series of the targets that have gone, but only up to their bounds, so they are no leak.
+    for (const cache of caches) cache.clear();
+    globalThis.gc();
+    // A table keeps its size when its keys are collected, and shrinks only at a delete. Entries that are alive still count.
+    for (const map of weakMaps) map.set(caches, 0).delete(caches);
+    globalThis.gc();
+    return getHeapStatistics().used_heap_size;
+  };
+}
+
+async function report(file) {
+  // Node lists only timers that keep the process alive, and those of a node do not.
   const timersCount = queryObjects(Timeout, { format: 'summary' }).filter((text) =>
     text.includes('_destroyed: false'),
   ).length;
+  const readHeap = heapMeter();
+  // A query that is under way holds the series of five minutes, which are megabytes. A leak is in every reading.
+  let heapBytes = Infinity;
+  for (let count = 0; count < readingsCount; count++) {
+    await sleep(readingGapMs);
+    heapBytes = Math.min(heapBytes, readHeap());
+  }
   const role = isMainThread ? 'main' : workerData.role;
-  appendFileSync(file, `${JSON.stringify({ role, heapBytes: getHeapStatistics().used_heap_size, timersCount })}\n`);
+  appendFileSync(file, `${JSON.stringify({ role, heapBytes, timersCount })}\n`);
 }
 
 const channel = new BroadcastChannel('leak-probe');
@@ -48,6 +72,6 @@ if (isMainThread) {
   process.on('SIGUSR2', () => {
     const file = `${process.argv[process.argv.indexOf('--data-directory') + 1]}/../threads`;
     channel.postMessage(file);
-    report(file);
+    void report(file);
   });
 }

@@ -59,7 +59,8 @@ async function usageOf({ folder, process: { pid } }: Server): Promise<Usage> {
       [],
     ),
   );
-  await sleep(size.scrapeIntervalMs);
+  // Busy threads report later.
+  for (let count = 0; count < read().length; await sleep(size.scrapeIntervalMs)) count = read().length;
   const usage: Usage = new Map([['the process', { unit: 'descriptors', amount: descriptorsCountOf(pid) }]]);
   for (const [role, threads] of Map.groupBy(read(), (thread) => thread.role)) {
     usage.set(`the heap of ${role}`, {
@@ -96,7 +97,11 @@ export async function runLeaks({ t, folder, names, findings, checkout }: Setting
   const room = new ServerRoom(t, folder);
   const settings = {
     checkout,
-    nodeOptions: [`--import=${import.meta.resolve('./leak-probe.mjs')}`, '--disable-warning=ExperimentalWarning'],
+    nodeOptions: [
+      `--import=${import.meta.resolve('./leak-probe.mjs')}`,
+      '--expose-gc',
+      '--disable-warning=ExperimentalWarning',
+    ],
   };
   const nodes = [await room.singleNode(settings), ...(await room.cluster(settings))];
   await startAll(nodes, load);
