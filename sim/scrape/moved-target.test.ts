@@ -1,7 +1,7 @@
 // A target moves to another address and keeps its labels, and each member discovers that at another moment.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { present, secondMs } from '../../src/base/index.ts';
+import { minuteMs, present, secondMs } from '../../src/base/index.ts';
 import { Labels } from '../../src/model/index.ts';
 import { casesCount, testSeeds } from '../../test/support/seeds.ts';
 import { SimWorld } from '../world.ts';
@@ -32,7 +32,15 @@ async function clusterOf(seed: number, membersCount: number) {
     );
   };
   const site = new ScrapeSite(world, addresses, membersCount, { jobs: jobsAt(0), kernel, plant: {} });
-  const pass = (intervals: number) => world.runSettledUntil(() => false, intervals * intervalMs);
+  const problems = () =>
+    site.members.flatMap(({ process }) => process?.scraper?.watch.problems() ?? []).map(({ what }) => what);
+  /** Only the members write here, so none may ever blame another sender. */
+  const pass = async (intervals: number) => {
+    for (let left = intervals; left > 0; left--) {
+      await world.runSettledUntil(() => false, Math.min(left, 1) * intervalMs);
+      assert.doesNotMatch(problems().join(), /Something else/, `seed ${seed}`);
+    }
+  };
   for (const member of site.members) member.start();
   await pass(3 + world.random.float());
   return {
@@ -40,6 +48,7 @@ async function clusterOf(seed: number, membersCount: number) {
     first: present(site.members[0], 'a member'),
     random: world.random,
     pass,
+    problems,
     discover: ({ process }: SimMember, ...indexes: number[]) =>
       void process?.scraper?.follow(jobsAt(...indexes), Labels.empty),
     shutDown: (index: number) => (present(addresses[index], 'an address').down.toMs = Infinity),
@@ -61,16 +70,15 @@ const seeds = testSeeds(casesCount(4, 100));
 
 test('the old address is not scraped after the new one, whether it still responds or not', async () => {
   for (const seed of seeds) {
-    const { members, random, pass, discover, shutDown, historyOf } = await clusterOf(seed, seed % 4 < 2 ? 3 : 6);
+    const { members, random, pass, problems, discover, shutDown, historyOf } = await clusterOf(
+      seed,
+      seed % 4 < 2 ? 3 : 6,
+    );
     if (seed % 2 === 0) shutDown(0);
     for (const member of members) {
       discover(member, 1);
       await pass(4 * random.float());
-      assert.deepEqual(
-        members.flatMap(({ process }) => process?.scraper?.watch.problems()),
-        [],
-        `seed ${seed}`,
-      );
+      assert.deepEqual(problems(), [], `seed ${seed}`);
     }
     await pass(6);
     assert.match(historyOf('address'), seed % 2 === 0 ? /^0+x?_*1+$/ : /^0+1+$/, `seed ${seed}`);
@@ -99,6 +107,22 @@ test('the old address is scraped again if the new one is down, or the only membe
     else first.kill();
     await pass(8);
     assert.match(historyOf('address'), /^0+1+[_x]?0{4,}$/, `seed ${seed}`);
+  }
+});
+
+test('a member that restarts with the old address takes the target back once, and all report the difference', async () => {
+  for (const seed of seeds) {
+    const { members, first, pass, problems, discover, historyOf } = await clusterOf(seed, 3);
+    first.kill();
+    for (const member of members.slice(1)) discover(member, 1);
+    await pass(4);
+    first.start();
+    await pass((11 * minuteMs) / intervalMs);
+    assert.equal(problems().filter((what) => what.includes('different targets')).length, 3, `seed ${seed}`);
+    discover(first, 1);
+    await pass(6);
+    assert.deepEqual(problems(), [], `seed ${seed}`);
+    assert.match(historyOf('address'), /^0+1+0+1+$/, `seed ${seed}`);
   }
 });
 

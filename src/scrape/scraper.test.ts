@@ -355,6 +355,11 @@ test('a second writer of a target is reported, and so is a member with other tar
     await bench.run(5000);
   }
   assert.equal(bench.problems, 'The job j has had different targets on two:1 for ten minutes.');
+  // Once the difference has ended, the node reports a second writer again.
+  await bench.run(minuteMs);
+  bench.stored.push(...bench.up().map((sample) => ({ ...sample, timeMs: sample.timeMs + 1234 })));
+  await bench.run(20_000);
+  assert.match(bench.problems, /^Something else also writes/);
 });
 
 test('on members with different hosts, a target on loopback gets the name of its host', async () => {

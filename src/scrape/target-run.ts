@@ -55,7 +55,7 @@ export class TargetRun {
   /** Undefined unless this node has scraped it lately. */
   last: LastScrape | undefined;
   layout = noLayout;
-  /** From this time on, no twin writes its series. */
+  /** From this time on, no twin writes its series, on this member or another. */
   aloneSinceMs: number;
   readonly slots: TargetSlots;
   readonly duty: SlotDuty;
@@ -76,7 +76,7 @@ export class TargetRun {
   }
 
   /** Another member has already discovered its next address. */
-  get isReplaced(): boolean {
+  get #isReplaced(): boolean {
     return this.#context.team.heardClaims.hasReplaced(this.target, this.#foundMs);
   }
 
@@ -115,7 +115,7 @@ export class TargetRun {
       }
       goneMs = undefined;
       let verdict = await this.duty.decide(this.target, slotMs);
-      if (this.isReplaced) verdict = 'leave';
+      if (this.#isReplaced) verdict = 'leave';
       if (verdict === 'missed') counts.missed++;
       else if (verdict === 'scrape' && !this.#context.isStopping) await this.#scrape(slotMs);
       else if (this.last && slotMs > this.last.slotMs + intervalMs) void this.#handOver(this.last);

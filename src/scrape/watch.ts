@@ -60,6 +60,10 @@ export class ScrapeWatch {
       if (members.length > 0)
         this.#differences.set(job, { members, sinceMs: before.get(job)?.sinceMs ?? this.#ports.clock.monotonicMs() });
     }
+    // A member with different targets may scrape the same labels at another address, and must not be taken for a sender.
+    const nextLookMs = team.clock.nowMs() + lookMs;
+    for (const run of this.#state.runs.values())
+      if (this.#differences.has(run.target.job.name)) run.aloneSinceMs = Math.max(run.aloneSinceMs, nextLookMs);
     void this.#lookForOtherWriter(this.#doubled ?? scraped[Math.floor(this.#ports.random.float() * scraped.length)]);
   }
 
@@ -84,7 +88,6 @@ export class ScrapeWatch {
     const isDoubled =
       run &&
       !run.isGone &&
-      !run.isReplaced &&
       // A node writes these series itself until it has learnt of the job, and one of 0.4.0 always does.
       !isOwnMetric(run.target.storedLabels) &&
       fromMs < nowMs &&
