@@ -50,6 +50,7 @@ export class Day {
   #isDisturbed = false;
   #isMemberEventNear = false;
   #rolloutEnded = Promise.resolve();
+  #eventsScraped = Promise.resolve();
 
   private constructor(
     { t, findings, seed, patienceMs }: Setting,
@@ -94,8 +95,12 @@ export class Day {
     return day;
   }
 
-  /** A rollout beside the rounds. It is left out if a member is about to stop, for the reason that `round` gives. */
+  /**
+   * A rollout beside the rounds. It is left out if a member is about to stop, for the reason that `round` gives. It waits until a pod
+   * that has just come back has two samples in every server, or only some of them would have a rate for it.
+   */
   async replacePod(): Promise<void> {
+    await this.#eventsScraped;
     if (this.#isMemberEventNear) return;
     this.#rolloutEnded = sleep(settleIntervals * this.load.size.scrapeIntervalMs);
     const old = await this.load.replacePod();
@@ -103,10 +108,11 @@ export class Day {
     old.stop();
   }
 
-  async #publish(): Promise<void> {
+  /** Only a round's files are delayed. If each minute's were too, the members would never have the same pods for a whole rule interval. */
+  async #publish(delaysMs?: Happening['fileDelaysMs']): Promise<void> {
     await Promise.all(
       [this.prometheus, ...this.nodes].map(async (server) => {
-        await sleep(this.#ofMembers?.fileDelaysMs?.get(server) ?? 0);
+        await sleep(delaysMs?.get(server) ?? 0);
         server.takeFiles(this.load);
       }),
     );
@@ -124,10 +130,11 @@ export class Day {
     this.#ofMembers = hasMemberEvent ? await this.#happen(this.#memberDeck) : undefined;
     this.#isMemberEventNear = false;
     this.#isDisturbed = wasDisturbed || this.#ofMembers?.isFault === true;
+    this.#eventsScraped = sleep(3 * this.load.size.scrapeIntervalMs);
     for (const { end } of this.#ofWorld.reverse()) await end?.();
     this.#ofWorld = [];
     while (this.#ofWorld.length < worldEventsCount) this.#ofWorld.push(await this.#happen(this.#worldDeck));
-    await this.#publish();
+    await this.#publish(this.#ofMembers?.fileDelaysMs);
     await this.#judge();
   }
 
