@@ -226,7 +226,7 @@ export interface LocalStore {
   /**
    * Samples before these times are no longer needed. They are kept for another day, and recently written ones for at least an
    * hour, so that a longer retention may be announced late. Nothing is hidden. The last call counts. `deletes` are all that are
-   * in force.
+   * in force. It takes effect before any later `applyDeletes` or `setHorizons`, even if the caller does not wait for it.
    */
   dropBefore(past: PastRetention, deletes: readonly DeleteRequest[]): Promise<void>;
   /**

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { partitionsCount, type Sample } from '../../../sim/cluster/data.ts';
 import { matchersOf } from '../../../sim/cluster/model-store.ts';
-import { dayMs, hourMs, minuteMs, secondMs, windowMs } from '../../base/index.ts';
+import { dayMs, hourMs, minuteMs, secondMs, TimbalaError, windowMs } from '../../base/index.ts';
 import { windowStartOf } from '../contracts.ts';
 import { type TestOwner, TestOwners } from '../../../test/fixtures/cluster/owners.ts';
 import { defaultClusterTiming } from '../timing.ts';
@@ -182,5 +182,22 @@ test('the node writes the effect of its limit in bytes into its entry', async ()
   assert.equal(d.state.self?.floorMs, floorMs);
   await pass(owners, 10 * secondMs);
   assert.equal(d.state.self?.version, version, 'told once');
+  dropper.stop();
+});
+
+test('the cluster state changes while busy storage has not taken the retention limit, and a failure is retried', async (t) => {
+  const { owners, d, dropper } = await stage();
+  const busy = Promise.withResolvers<void>();
+  const { mock } = t.mock.method(d.store, 'dropBefore');
+  mock.mockImplementationOnce(() => busy.promise);
+  dropper.start();
+  await pass(owners, 20 * secondMs);
+  void d.state.changeOwn(() => ({ storedUntilMs: windowMs }));
+  await pass(owners, secondMs);
+  assert.equal(d.state.self?.storedUntilMs, windowMs);
+  assert.equal(mock.callCount(), 1);
+  busy.reject(new TimbalaError('RPC_CLOSED', 'the compactor has ended'));
+  await pass(owners, 20 * secondMs);
+  assert.equal(mock.callCount(), 2);
   dropper.stop();
 });

@@ -103,8 +103,13 @@ export class Dropper {
     const byTimeMs = isClockTrusted ? wantedMs : Math.min(wantedMs, last?.byTimeMs ?? Number.NEGATIVE_INFINITY);
     const bySizeMs = windowStartOf(pastRetention.bySizeMs);
     if (byTimeMs === last?.byTimeMs && bySizeMs === last.bySizeMs) return;
-    // Storage already has a delete that is just being saved, and it must be in the list.
-    await this.#state.betweenChanges((clusterState) => store.dropBefore({ byTimeMs, bySizeMs }, clusterState.deletes));
+    // Storage already has a delete that is just being saved, and it must be in the list. Storage keeps the order of calls, so
+    // later changes need not wait for its response. That can take as long as a flush, and writes would wait with those changes.
+    let response: Promise<void> | undefined;
+    await this.#state.betweenChanges(async ({ deletes }) => {
+      response = store.dropBefore({ byTimeMs, bySizeMs }, deletes);
+    });
+    await response;
     this.#told = { byTimeMs, bySizeMs };
   }
 
