@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { SimClock } from '../../sim/clock.ts';
 import { SimWorld } from '../../sim/world.ts';
 import { TestLog } from '../../test/fixtures/server/node.ts';
+import { minuteMs, TimbalaError } from '../base/index.ts';
 import { RuleManager } from './manager.ts';
 import { lastingFailures } from './report.ts';
 import { MemoryStorage } from './unit/memory-storage.ts';
@@ -26,6 +27,29 @@ test('settings that a later version has written leave those in force that this o
   assert.deepEqual(settingsAfter(known), [15_000, { site: 'north' }, 0]);
   assert.deepEqual(settingsAfter(`${known}later_key: 1\n`), [15_000, { site: 'north' }, 1]);
   assert.deepEqual(settingsAfter(''), [60_000, {}, 0]);
+});
+
+test('a group that cannot write warns only if its retry fails too, and once for each outage', async (t) => {
+  const world = new SimWorld(1);
+  const storage = new MemoryStorage(minuteMs);
+  const log = new TestLog();
+  const manager = new RuleManager(() => ({
+    storage,
+    clock: world.clock,
+    log,
+    duty: async () => ({ rank: 0, areDead: [false] }),
+    notify: async () => 'taken',
+  }));
+  t.after(() => manager.stop());
+  manager.follow([{ name: 'rules/default/n/g', text: '{name: g, rules: [{record: r, expr: vector(1)}]}' }], '');
+  await world.runSettledUntil(() => false, 3 * minuteMs);
+  for (const times of [1, 2, 1, 9]) {
+    const fail = () => Promise.reject(new TimbalaError('WRITE_UNAVAILABLE', 'reset'));
+    const { mock } = t.mock.method(storage, 'append', fail, { times });
+    await world.runSettledUntil(() => false, 5 * minuteMs);
+    const events = log.lines.splice(0).map(({ event }) => event);
+    assert.deepEqual([mock.callCount(), events], [times, times > 1 ? ['rule-slot-failed'] : []]);
+  }
 });
 
 test('a rule is a lasting failure from its third failed evaluation on, and until it is mended', async (t) => {

@@ -57,6 +57,8 @@ export class GroupRunner {
   /** Why the last attempt has failed. Empty if it has not. */
   trouble = '';
   troubleSinceMs = 0;
+  /** Steps that have failed in a row. */
+  #failuresCount = 0;
   readonly #ports: RulePorts;
   readonly #catchUp: CatchUp;
   #group: RuleGroup;
@@ -169,10 +171,13 @@ export class GroupRunner {
     try {
       wakeMs = await this.#step(group, this.#slotAt);
       this.trouble = '';
+      this.#failuresCount = 0;
     } catch (error) {
       reportIfBug(error);
       const reason = errorMessage(error);
-      if (this.trouble === '' && !this.#isStopped)
+      this.#failuresCount++;
+      // Warn once, when the first retry has failed too.
+      if (this.#failuresCount === 2 && !this.#isStopped)
         log.warn('rule-slot-failed', { tenant: group.tenant, namespace: group.namespace, group: group.group, reason });
       if (this.trouble === '') this.troubleSinceMs = clock.nowMs();
       this.trouble = reason;

@@ -56,6 +56,8 @@ interface TenantQueue {
   sendingCount: number;
   /** Of the last attempt. */
   failure: string;
+  /** Since the last body was stored. */
+  hasWarned?: boolean;
   timer?: Timer | undefined;
 }
 
@@ -191,16 +193,18 @@ export class ScrapeOutbox {
 
   async #store(queue: TenantQueue): Promise<void> {
     const parts = this.#take(queue);
+    const isRetry = queue.failure !== '';
     queue.sendingCount++;
     try {
       const ups = parts.flatMap(({ shipment, isLast }) => (isLast && shipment.up ? [shipment.up] : []));
       const body = wrapSnappy([...ups, ...parts.flatMap(({ chunks }) => chunks.map(({ request }) => request))]);
       const refusals = await this.#ports.storage.append(queue.tenant, body, ups.length);
       queue.failure = '';
+      queue.hasWarned = false;
       for (const part of parts) this.#noteStored(queue, part, refusals);
     } catch (error) {
       reportIfBug(error);
-      this.#noteFailed(queue, parts, error);
+      this.#noteFailed(queue, parts, error, isRetry);
     }
     queue.sendingCount--;
     this.#plan(queue);
@@ -214,10 +218,15 @@ export class ScrapeOutbox {
     if (isWhole && this.#remove(queue, shipment)) shipment.receipt.onStored?.([...shipment.refusals]);
   }
 
-  #noteFailed(queue: TenantQueue, parts: readonly ShipmentPart[], error: unknown): void {
+  #noteFailed(queue: TenantQueue, parts: readonly ShipmentPart[], error: unknown, isRetry: boolean): void {
     const reason = errorMessage(error);
-    if (!queue.failure) this.#ports.log.warn('scrapes-not-stored', { tenant: queue.tenant, reason });
-    if (hasCode(error, 'WIRE_CORRUPT', 'WIRE_TOO_LARGE')) {
+    const isFinal = hasCode(error, 'WIRE_CORRUPT', 'WIRE_TOO_LARGE');
+    // If the first retry succeeds, for example after a reconnect, the operator has nothing to do.
+    if ((isRetry || isFinal) && !queue.hasWarned) {
+      this.#ports.log.warn('scrapes-not-stored', { tenant: queue.tenant, reason });
+      queue.hasWarned = true;
+    }
+    if (isFinal) {
       for (const { shipment } of parts) this.#drop(queue, shipment, reason);
       return;
     }

@@ -175,6 +175,22 @@ test('a target that is down keeps the metadata of its last answer', async () => 
   assert.deepEqual(await helps('# HELP m second\nm 1\n'), ['second']);
 });
 
+test('a failed write is logged only if its retry fails too or its samples are lost, and once for each outage', async () => {
+  const bench = new ScrapeBench();
+  const warningsAfter = async (failuresCount: number, error = new TimbalaError('WRITE_UNAVAILABLE', 'reset')) => {
+    let writesCount = 0;
+    bench.onWrite = async () => {
+      if (writesCount++ < failuresCount) throw error;
+    };
+    await bench.run(minuteMs, fixed('a'));
+    return bench.log.lines.splice(0).map(({ event }) => event);
+  };
+  for (const failuresCount of [1, 2, 1, 9])
+    assert.deepEqual(await warningsAfter(failuresCount), failuresCount > 1 ? ['scrapes-not-stored'] : []);
+  assert.equal(bench.up().length, 24);
+  assert.deepEqual(await warningsAfter(1, new TimbalaError('WIRE_TOO_LARGE', 'too large')), ['scrapes-not-stored']);
+});
+
 test('scrapes wait for storage, and above their bound the oldest are dropped and counted', async () => {
   const bench = new ScrapeBench(60_000);
   const { outbox } = bench.scraper.context;
