@@ -176,7 +176,7 @@ export class GroupRunner {
       reportIfBug(error);
       const reason = errorMessage(error);
       this.#failuresCount++;
-      // Warn once, when the first retry has failed too.
+      // If the first retry succeeds, the operator has nothing to do.
       if (this.#failuresCount === 2 && !this.#isStopped)
         log.warn('rule-slot-failed', { tenant: group.tenant, namespace: group.namespace, group: group.group, reason });
       if (this.trouble === '') this.troubleSinceMs = clock.nowMs();
