@@ -59,14 +59,16 @@ function randomScript(random: SeededRandom, index: number): TargetScript {
 test('2,000 random answers under random settings are stored as Prometheus stores them', { skip }, async (t) => {
   const random = testRandom();
   const scripts = Array.from({ length: 140 }, (_, index) => randomScript(random, index));
-  // On a busy machine, targets drop out of a round. The next one has the same answers, so that only the seed decides what is compared.
+  // On a busy machine, targets drop out of a round. The next one repeats only those, so it is lighter.
   const compared = new Set<TargetScript>();
+  const totals: Record<string, number> = {};
   for (let round = 0; compared.size * answersCount < 2000; round++) {
     assert.ok(round < 10, 'too many scrapes time out');
     const counts = await withEnding((round) => compareScrapes(round, scripts, compared));
     t.diagnostic(JSON.stringify(counts));
-    assert.ok(counts.answers < 1000 || Object.values(counts).every((count) => count > 0));
+    for (const [kind, count] of Object.entries(counts)) totals[kind] = (totals[kind] ?? 0) + count;
   }
+  for (const [kind, count] of Object.entries(totals)) assert.ok(count > 0, `compared: ${count} ${kind}`);
 });
 
 test(

@@ -102,8 +102,9 @@ async function compareMetadata(
   return own.length;
 }
 
-/** Resolves to what was compared, and adds the scripts that were to `compared`. */
+/** Leaves out the scripts in `compared`, and adds those that it could compare. Resolves to counts of what they had. */
 export async function compareScrapes(t: Ending, scripts: readonly TargetScript[], compared?: Set<TargetScript>) {
+  const waiting = [...scripts.entries()].filter(([, script]) => !compared?.has(script));
   const asked = scripts.map(() => ({ ours: [] as number[], theirs: [] as number[], headers: new Set<string>() }));
   const address = await serve(t, ({ url = '', headers }, response) => {
     const [script, log] = [scripts[Number(url.slice(1))], asked[Number(url.slice(1))]];
@@ -120,27 +121,23 @@ export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]
   const both = await startBoth(t, {
     global: { scrape_interval: `${intervalMs}ms` },
     storage: { tsdb: { out_of_order_time_window: '1h' } },
-    scrape_configs: scripts.map(({ job }, index) => ({
+    scrape_configs: waiting.map(([index, { job }]) => ({
       job_name: `t${index}`,
       metrics_path: `/${index}`,
       static_configs: [{ targets: [address], labels: { zone: 'z' } }],
       ...job,
     })),
   });
-  await eventually(() =>
-    assert.ok(
-      asked.every(
-        ({ ours, theirs }, at) => Math.min(ours.length, theirs.length) > (scripts[at]?.answers.length ?? 0) + 2,
-      ),
-    ),
-  );
+  const scrapesCount = (index: number): number =>
+    Math.min(asked[index]?.ours.length ?? 0, asked[index]?.theirs.length ?? 0);
+  await eventually(() => assert.ok(waiting.every(([index, { answers }]) => scrapesCount(index) > answers.length + 2)));
   await sameTargets(both, Boolean);
   const read = async (side: Side) =>
     Map.groupBy(await storedPoints(both[side], Date.now() - hourMs, Date.now()), ownerOf);
   const points = { ours: await read('ours'), theirs: await read('theirs') };
   const counts = { answers: 0, failed: 0, samples: 0, markers: 0, histograms: 0, exemplars: 0 };
   const differences: string[] = [];
-  for (const [index, script] of scripts.entries()) {
+  for (const [index, script] of waiting) {
     assert.equal(asked[index]?.headers.size, 1, [...(asked[index]?.headers ?? [])].join('\n'));
     const [ours, theirs] = (['ours', 'theirs'] as const).map((side) =>
       linesOf(points[side].get(`t${index}`) ?? [], script, asked[index]?.[side] ?? [], side),
