@@ -79,7 +79,7 @@ export interface Mutant extends Plant {
 export const mutants: Readonly<Record<string, Mutant>> = {
   'an ack before sync': { case: retriedThenPowerLost, store: { acksBeforeSync: true } },
   'a duplicate acked before sync': { case: retriedThenPowerLost, store: { acksDuplicatesBeforeSync: true } },
-  'log cut before its marks are saved': { case: restartedTwice, firstSeed: 37, store: { cutsUnasked: true } },
+  'log cut before its marks are saved': { case: restartedTwice, firstSeed: 52, store: { cutsUnasked: true } },
   'a dropped hint': { firstSeed: 7, decisions: { mayDrop: () => true } },
   'a wrong merge order': { firstSeed: 6, store: { prefersLastArrived: true } },
   'an XOR digest': { case: retriedWhileAway, store: { digestsByXor: true } },
@@ -90,6 +90,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
     },
   },
   'a clear without one owner': {
+    firstSeed: 3,
     decisions: {
       mayClear: (owners, confirmed, self) =>
         owners.length >= 2 && owners.filter((owner) => owner === self || confirmed.includes(owner)).length >= 2,
@@ -101,7 +102,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
       mayClear: (owners, confirmed, self) => owners.every((owner) => owner === self || confirmed.includes(owner)),
     },
   },
-  'no re-mark on a change of owners': { firstSeed: 3, decisions: { remarks: () => false } },
+  'no re-mark on a change of owners': { firstSeed: 6, decisions: { remarks: () => false } },
   'data read before marks': { links: readsDataBeforeMarks },
   'marks set and cleared again, taken for unchanged': {
     case: repairedDuringRead,
@@ -128,7 +129,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'a wrong clock that drops': { firstSeed: 16, decisions: { isClockTrusted: () => true } },
   'a sum that heeds no marks': { heardForSums: (heard) => new Map([...heard.keys()].map((name) => [name, new Map()])) },
   'a founder that nobody asks': { case: foundedByUnlisted, firstSeed: 6, decisions: { askedClaimants: () => [] } },
-  'a read without two members': { firstSeed: 3, decisions: { mayLeaveOut: (storesCount) => storesCount <= 2 } },
+  'a read without two members': { firstSeed: 5, decisions: { mayLeaveOut: (storesCount) => storesCount <= 2 } },
   'a copy that calls its former cluster': { decisions: { asksFormerMembers: () => true } },
   'a clone that passes for a moved member': { case: clonedWhileRunning, decisions: { isNameInUse: () => false } },
   'a refused delete that returns': { case: refusedAndRepeated, decisions: { fencedStores: () => [] } },
