@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { timbala } from '../backups/support.ts';
-import { testRandom } from '../support/seeds.ts';
+import { casesCount, testRandom } from '../support/seeds.ts';
 import { promtool, Scratch, sharedRules, withoutPromtool, withoutSharedRules } from './support.ts';
 
 interface Case {
@@ -36,11 +36,13 @@ const changes: readonly ((each: Case) => unknown)[] = [
 ];
 
 test('changed tests fail exactly if they fail with promtool', { skip }, async () => {
+  const roundsCount = casesCount(1, 2);
+  const allChanges = Array.from({ length: roundsCount }, () => changes).flat();
   const changed = files.flatMap((path) => {
     const file = parse(readFileSync(path, 'utf8')) as { rule_files: string[]; tests: Case[] };
     // Tests over many hours take seconds each.
     const short = file.tests.filter((each) => !/"eval_time":"(?:\d+[hd]|\d{3,}m)/.test(JSON.stringify(each)));
-    return (short.length > 0 ? [...changes, ...changes] : []).map((change, index) => {
+    return (short.length > 0 ? allChanges : []).map((change, index) => {
       const each = structuredClone(pick(short) as Case);
       change(each);
       return scratch.write(`${index}-${basename(path)}`, {
@@ -58,5 +60,5 @@ test('changed tests fail exactly if they fail with promtool', { skip }, async ()
     assert.ok(ours.includes(`${path}: ${verdict}`), `${readFileSync(path, 'utf8')}\n${output}`);
     verdicts[verdict]++;
   }
-  assert.ok(verdicts.FAILED >= 20 && verdicts.SUCCESS >= 20, JSON.stringify(verdicts));
+  assert.ok(Math.min(verdicts.FAILED, verdicts.SUCCESS) >= 10 * roundsCount, JSON.stringify(verdicts));
 });
