@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { casesCount, testSeeds } from '../support/seeds.ts';
 import { type LifePlan, planOf, play, report } from './run.ts';
 
-for (const seed of testSeeds(casesCount(1, 6))) {
+for (const seed of testSeeds(casesCount(2, 6))) {
   test(`the life of seed ${seed} keeps every promise`, async () => {
     const plan = planOf(seed);
     const played = await play(plan);
