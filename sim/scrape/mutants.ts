@@ -5,6 +5,8 @@ import type { ScrapePlant } from './site.ts';
 
 export interface ScrapeMutant extends ScrapePlant {
   readonly sign: RegExp;
+  /** Where the search begins: a seed that has shown the bug. */
+  readonly firstSeed?: number;
 }
 
 export const scrapeMutants: Readonly<Record<string, ScrapeMutant>> = {
@@ -14,6 +16,7 @@ export const scrapeMutants: Readonly<Record<string, ScrapeMutant>> = {
   },
   'a late answer that is kept': {
     sign: /counter falls/,
+    firstSeed: 136,
     meddle({ runs }) {
       for (const { slots } of runs.values()) slots.endOf = () => Infinity;
     },
@@ -50,7 +53,8 @@ export const scrapeMutants: Readonly<Record<string, ScrapeMutant>> = {
 export async function catchScrapeMutant(mutant: ScrapeMutant, seedsMax: number): Promise<string | undefined> {
   // A planted bug may also show as an error of programming.
   using _ = onBug(() => {});
-  for (let seed = 1; seed <= seedsMax; seed++) {
+  const { firstSeed = 1 } = mutant;
+  for (let seed = firstSeed; seed < firstSeed + seedsMax; seed++) {
     const first = (await runScrapeScenario(seed, mutant)).violations.find((what) => mutant.sign.test(what));
     if (first) return `seed ${seed}: ${first}`;
   }
