@@ -46,7 +46,10 @@ export class BucketSite {
 
   static async empty(t: TestContext, setting: Setting = {}): Promise<BucketSite> {
     const around = new Surroundings(1, nowMs, process.env['TIMBALA_TEST_SHOW'] ? console.log : () => undefined);
-    t.after(around.enter());
+    // The runner keeps every hook until the file ends, and with it all that the hook can reach. A disposed stack reaches no node.
+    const ending = new DisposableStack();
+    ending.defer(around.enter());
+    t.after(ending.dispose.bind(ending));
     const made = new BucketSite(around, setting);
     await made.site.startAll();
     return made;

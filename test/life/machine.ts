@@ -11,7 +11,8 @@ import { ObjectsClient } from './places.ts';
 import type { Surroundings } from './surroundings.ts';
 import { BlockingWorkers } from './workers.ts';
 
-const never = new Promise<never>(() => undefined);
+/** A shared promise would keep every dead node that waits for it in memory. */
+const never = (): Promise<never> => new Promise(() => undefined);
 const notSent = () => Promise.reject(new TimbalaError('HTTP_NOT_SENT', 'a life has no other servers'));
 const noClient: HttpClient & StreamingClient = {
   get: notSent,
@@ -67,7 +68,7 @@ export class Machine {
     };
     const onRequest = (): Promise<void> | void => {
       if (isAlive() && this.bucketTurnsLeft-- === 0) this.kill();
-      return isAlive() ? undefined : never;
+      return isAlive() ? undefined : never();
     };
     const objects = new ObjectsClient({ places: around.places, clock: around.world.clock, writer, onRequest });
     const threadPorts = {
