@@ -1,21 +1,25 @@
 // Every complete backup verifies, and has the samples of its time, whatever fails and whatever else uses the store meanwhile.
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { mock, test } from 'node:test';
+import { test } from 'node:test';
 import { setImmediate as tick } from 'node:timers/promises';
 import { type ObjectOperation, SimObjectStore } from '../../sim/object-store.ts';
 import { testSeeds } from '../../test/support/seeds.ts';
 import { dayMs, SeededRandom, TimbalaError } from '../base/index.ts';
+import { collectBuffersWithHeap } from '../node/index.ts';
 import { findLists, readList } from './list.ts';
 import { pruneBackups } from './prune.ts';
 import { addDigests, noSamples } from './spans.ts';
 import { borderMs, scratch, TestOrigin } from '../../test/fixtures/backup/origin.ts';
 import { verifyBackup } from './verify.ts';
 
+collectBuffersWithHeap();
+
 // Hashes from the thread pool would arrive in another turn in every run, and a seed could not be repeated.
-mock.method(crypto.subtle, 'digest', async (_: string, bytes: Uint8Array) =>
-  createHash('sha256').update(bytes).digest(),
-);
+// No mock, because that would keep every call in memory.
+Object.assign(crypto.subtle, {
+  digest: async (_: string, bytes: Uint8Array) => createHash('sha256').update(bytes).digest(),
+});
 
 const keepsNewest = { allMs: 0, dailyMs: 0, monthlyMs: 0 };
 const upA = { __name__: 'up', job: 'a' };

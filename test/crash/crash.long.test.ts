@@ -4,12 +4,15 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
+import { collectBuffersWithHeap } from '../../src/node/index.ts';
 import type { NativeHistogram } from '../../src/model/index.ts';
 import { countingHistograms } from '../fixtures/model/histograms.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { testRandom } from '../support/seeds.ts';
 import { body, deleteSeries, histogramSample, openWorld, readAll, type Sample, startMs, type World } from './world.ts';
+
+collectBuffersWithHeap();
 
 /** What the outside knows: samples that were sent, and which of them were acknowledged; deletes likewise. */
 class Witness {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, hourMs, mib, SeededRandom } from '../../src/base/index.ts';
+import { collectBuffersWithHeap } from '../../src/node/index.ts';
 import { countingHistograms } from '../fixtures/model/histograms.ts';
 import { Manifest } from '../../src/storage/manifest/manifest-file.ts';
 import { readFile } from '../../src/storage/read-file.ts';
@@ -9,6 +10,8 @@ import { SimDisk } from '../../sim/disk.ts';
 import { SimRandom } from '../../sim/random.ts';
 import { histogramSample, labelsOf, readAll, type Sample } from '../crash/world.ts';
 import { Member, oldWindow, wholeWindow } from './piece-members.ts';
+
+collectBuffersWithHeap();
 
 const timeOf = (day: number): number => oldWindow.startMs + day * dayMs + hourMs;
 const samplesOf = (series: readonly number[], bits = 7n): Sample[] =>
