@@ -26,4 +26,5 @@ test('the page Storage shows what lies in the bucket, and that it is away', asyn
   await site.takeScreenshots('bucket');
   scratch.write('timbala.yml', { timbala: {} });
   await site.page.getByText('the configuration file names no bucket').waitFor();
+  await site.close();
 });

@@ -95,6 +95,7 @@ test('a node dies while the page is open: what happened, what is at risk, and wh
       .first()
       .waitFor();
 
+    site.expectOutageOf(a.url);
     await a.kill();
     await page.getByText('open another node:').waitFor();
     await site.takeScreenshots('cluster-own-node-away');

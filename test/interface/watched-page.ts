@@ -1,5 +1,5 @@
 // The web interface of a node in a real browser: pages that fail the test when a script throws, when the content policy blocks
-// something, or when anything is asked of another machine.
+// something, when a connection to a running node fails, or when anything is asked of another machine.
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,14 +20,17 @@ export async function openBrowser(): Promise<Browser | undefined> {
 export class WatchedPage {
   readonly page: Page;
   readonly #problems: string[] = [];
+  #endedOrigin: string | undefined;
 
   private constructor(page: Page) {
     this.page = page;
     page.on('pageerror', (error) => this.#problems.push(`threw: ${error.stack ?? error.message}`));
     page.on('console', (message) => {
+      const [text, { url }] = [message.text(), message.location()];
       // A query that the node refuses, or a node that a test has ended, is shown to the person; the browser logs it as well.
-      if (message.type() !== 'error' || /status of [45]\d\d|ERR_CONNECTION_REFUSED/.test(message.text())) return;
-      this.#problems.push(message.text());
+      if (message.type() !== 'error' || /status of [45]\d\d/.test(text)) return;
+      if (this.#endedOrigin && url.startsWith(`${this.#endedOrigin}/`) && text.includes('net::ERR_')) return;
+      this.#problems.push(`${text} (${url})`);
     });
     page.on('request', (request) => {
       const { hostname, protocol } = new URL(request.url());
@@ -41,6 +44,11 @@ export class WatchedPage {
     const watched = new WatchedPage(await context.newPage());
     await watched.page.goto(url);
     return watched;
+  }
+
+  /** From now on, connections to this node may fail. The browser's error depends on how far a request had come when the node ended. */
+  expectOutageOf(nodeUrl: string): void {
+    this.#endedOrigin = new URL(nodeUrl).origin;
   }
 
   /** Types into the first editor, in place of what is there; for each key the time until the next picture. */
