@@ -43,6 +43,7 @@ const addedFormats: Readonly<Record<ReleaseVersion, string>> = {
   '0.2.0': 'record deletes report spans histograms',
   '0.3.0': 'metadata pieces census early documents horizons limits tenants',
   '0.4.0': 'scraping problems',
+  '0.5.0': 'scraped generated',
 };
 
 function formatsOf(version: ReleaseVersion): Record<string, number> {
