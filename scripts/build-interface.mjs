@@ -37,7 +37,7 @@ function isStale() {
   if (!existsSync(built)) return true;
   const shared = ['csv-cells.ts', 'series-text.ts'].map((file) => join(root, 'src', 'wire', file));
   const scripts = ['build-interface', 'build-manual', 'manual-pages'].map((name) => `scripts/${name}.mjs`);
-  const others = [...scripts, 'package-lock.json', 'CHANGELOG.md'].map((file) => join(root, file));
+  const others = [...scripts, 'package-lock.json', 'CHANGELOG.md', 'SECURITY.md'].map((file) => join(root, file));
   const builtMs = statSync(built).mtimeMs;
   const inputs = [...entriesOf(sources), ...entriesOf(join(root, 'docs')), ...shared, ...others];
   return inputs.some((file) => statSync(file, { throwIfNoEntry: false })?.mtimeMs > builtMs);

@@ -4,10 +4,11 @@ import { dirname, join, normalize, sep } from 'node:path';
 import { anchorOf } from './manual-pages.mjs';
 import { root } from './runtime.mjs';
 
-/** README.md, CHANGELOG.md and the pages below docs/, by paths with slashes. */
+/** The pages at the root and below docs/, by paths with slashes. */
 export const documents = () => [
   'README.md',
   'CHANGELOG.md',
+  'SECURITY.md',
   ...globSync('docs/**/*.md', { cwd: root }).map((file) => file.split(sep).join('/')),
 ];
 
