@@ -5,6 +5,7 @@ import { availableParallelism, cpus } from 'node:os';
 import { PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { run } from 'node:test';
+import { failUnexpectedSkip } from './skips.mjs';
 import report from './test-reporter.mjs';
 import { collectCpuTimes } from './test-times.mjs';
 import { hangMs } from './tiers.mjs';
@@ -25,7 +26,7 @@ let runningCount = 0;
 
 async function runNext() {
   runningCount++;
-  for await (const event of run({ files: [waiting.shift()], timeout: hangMs, execArgv })) {
+  for await (const event of run({ files: [waiting.shift()], timeout: hangMs, execArgv }).map(failUnexpectedSkip)) {
     if (event.type === 'test:fail') process.exitCode = 1;
     if (event.type === 'test:summary' && !event.data.file) counts.passed += event.data.counts.passed;
     else events.write(event);

@@ -3,6 +3,7 @@
 // for each file, with its time.
 import { relative, resolve } from 'node:path';
 import { inspect } from 'node:util';
+import { skipReasonOf } from './skips.mjs';
 import { cpuSecondsOf } from './test-times.mjs';
 
 const progressLinesCount = 10;
@@ -41,7 +42,7 @@ function skipsText(skips) {
       return `  ${reason}\n    ${countText(alike.length, 'test')} in ${first}${more}\n`;
     },
   );
-  return `Skipped, and so not proved. .ci/run installs most of what they need.\n${lines.join('')}\n`;
+  return `Skipped, and so not proved. \`.ci/run full\` installs most of what they need.\n${lines.join('')}\n`;
 }
 
 class Run {
@@ -62,16 +63,12 @@ class Run {
     if (type === 'test:stdout' || type === 'test:stderr') this.#fileOf(data).output += data.message;
     // Among these is an error that nothing has caught.
     if (type === 'test:diagnostic' && data.file) this.#fileOf(data).output += `${data.message}\n`;
-    if (type === 'test:pass' && data.skip) this.#noteSkip(data);
+    const reason = skipReasonOf({ type, data });
+    if (reason !== undefined) this.#skips.push({ reason, path: pathOf(data) });
     if (type === 'test:fail') return this.#noteFailure(data);
     if (type === 'test:complete' && !data.entryFile) return this.#noteEnd(data);
     if (type === 'test:summary' && !data.file) return this.#summary(data);
     return undefined;
-  }
-
-  #noteSkip(data) {
-    const reason = data.skip === true ? 'not on this system' : data.skip.replace(/^SKIPPED(?:, NOT PROVED)?: /, '');
-    this.#skips.push({ reason, path: pathOf(data) });
   }
 
   #noteFailure(data) {

@@ -5,24 +5,24 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-const files = {
+const mixedFiles = {
   'good.test.mjs': `test('fine', () => console.log('chatter')); test('left', { skip: 'SKIPPED: no tool; install it' });`,
   'bad.test.mjs': `test('outer', (t) => t.test('inner', () => { console.log('a clue'); throw new Error('wrong value'); }));`,
   'stray.test.mjs': `test('hasty', () => void setTimeout(() => { throw new Error('too late'); }));`,
   'broken.test.mjs': `throw new Error('not loaded');`,
 };
 
-test('a run shows its failures and skips in full, and nothing of what has passed', (context) => {
+function runFiles(context, files, env) {
   const cwd = mkdtempSync(join(tmpdir(), 'timbala-reporter-'));
   context.after(() => rmSync(cwd, { recursive: true }));
   for (const [name, text] of Object.entries(files))
     writeFileSync(join(cwd, name), `import { test } from 'node:test';\n${text}`);
   const runner = join(import.meta.dirname, 'run-test-files.mjs');
-  const { status, stdout } = spawnSync(process.execPath, [runner, ...Object.keys(files)], {
-    cwd,
-    encoding: 'utf8',
-    env: { TIMBALA_TEST_SEED: '7' },
-  });
+  return spawnSync(process.execPath, [runner, ...Object.keys(files)], { cwd, encoding: 'utf8', env });
+}
+
+test('a run shows its failures and skips in full, and nothing of what has passed', (context) => {
+  const { status, stdout } = runFiles(context, mixedFiles, { TIMBALA_TEST_SEED: '7' });
   assert.equal(status, 1);
   assert.match(stdout, /^4 of 4 files$/m);
   assert.match(
@@ -35,4 +35,25 @@ test('a run shows its failures and skips in full, and nothing of what has passed
   assert.match(stdout, /\n2 passed, 3 failed, 1 skipped, in \d+ s\.\n$/);
   assert.match(stdout, /The slowest files:\n(?: {2}\w+\.test\.mjs: [\d.]+ s.*\n){4}/);
   assert.doesNotMatch(stdout, /fine|chatter|outer/);
+});
+
+test('every kind of skip is reported, and fails if the run expects only others', (context) => {
+  const files = {
+    'skips.test.mjs': `
+      test('expected', { skip: 'SKIPPED, NOT PROVED: no tool' });
+      test('longer reason', { skip: 'no tool, and no browser' });
+      test('no reason', { skip: true });
+      test('late', (t) => t.skip('no server'));
+      test.suite('group', { skip: 'no certificates' }, () => {});
+      test('partly', (t) => t.diagnostic('NOT PROVED: no firewall'));`,
+  };
+  for (const env of [{}, { TIMBALA_TEST_EXPECTED_SKIPS: '.*' }]) {
+    const { status, stdout } = runFiles(context, files, env);
+    assert.equal(status, 0);
+    assert.match(stdout, / 0 failed, 6 skipped/);
+  }
+  const { status, stdout } = runFiles(context, files, { TIMBALA_TEST_EXPECTED_SKIPS: 'no tool|no browser' });
+  assert.equal(status, 1);
+  assert.match(stdout, /✖ late\n.*UNEXPECTED_SKIP: no server\./);
+  assert.match(stdout, / 5 failed, 1 skipped/);
 });

@@ -1,24 +1,29 @@
 // `npm test`: kernels, web interface and bundle, static checks, then the quick tests; the exit status is non-zero when any of them failed.
 // `npm run test:long`: the slower tests, `*.long.test.ts`. Arguments choose test files, long ones too, and skip the static checks:
 // `npm test -- src/model`. Each test then gets a line.
+// `npm run test:gate`: the long tests of gate.mjs. `npm run test:long -- --part=NAME`: those of one part of `.ci/run full`.
 // `npm run test:lanes`: the tests of storage and the comparisons with Prometheus, with four lanes and with another number at every start.
 import { spawnSync } from 'node:child_process';
 import { buildInterface } from './build-interface.mjs';
 import { buildKernels } from './build-kernels.mjs';
 import { buildProgram } from './build-program.mjs';
+import { gateFiles } from './gate.mjs';
 import { root } from './runtime.mjs';
-import { hangMs, isLong, slowestFirst, testFilesIn, testFolders } from './tiers.mjs';
+import { hangMs, longFiles, partOf, quickFiles, slowestFirst, testFilesIn } from './tiers.mjs';
 
 const lanesFolders = ['test/engine', 'test/crash', 'test/differential'];
 
 const words = process.argv.slice(2);
-const mode = ['--long', '--lanes'].includes(words[0]) ? words.shift() : undefined;
+const mode = ['--long', '--gate', '--lanes'].includes(words[0]) ? words.shift() : undefined;
+const part = mode === '--long' && words[0]?.startsWith('--part=') ? words.shift().split('=')[1] : undefined;
 const isWhole = words.length === 0;
 
 function chooseFiles() {
   if (!isWhole) return words.flatMap((word) => (/\.(?:m?ts|mjs)$/.test(word) ? [word] : testFilesIn(word)));
   if (mode === '--lanes') return lanesFolders.flatMap(testFilesIn);
-  return testFolders.flatMap(testFilesIn).filter((file) => isLong(file) === (mode === '--long'));
+  if (mode === '--gate') return gateFiles;
+  if (mode === '--long') return longFiles().filter((file) => part === undefined || partOf(file) === part);
+  return quickFiles();
 }
 
 function runOrExit(nodeArguments, variables) {
@@ -33,8 +38,16 @@ function runOrExit(nodeArguments, variables) {
 const files = chooseFiles();
 // Without files Node would look for tests by itself, and run everything.
 if (files.length === 0) {
-  process.stderr.write(`no tests in ${words.join(' ')}\n`);
+  process.stderr.write(`no tests in ${part ?? words.join(' ')}\n`);
   process.exit(1);
+}
+if (isWhole && mode === '--gate') {
+  const leftOutCount = longFiles().length - files.length;
+  process.on('exit', () => {
+    console.log(
+      `The gate has ${files.length} long test files, and left out ${leftOutCount}. \`.ci/run full\` runs all.`,
+    );
+  });
 }
 buildKernels();
 await buildInterface();

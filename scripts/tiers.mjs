@@ -1,5 +1,5 @@
-// The three tiers of tests, each of which has the one before it: `npm test`, `.ci/run` and `npm run test:all`. tiers.test.mjs fails if a
-// test or a test command is in none.
+// The four tiers of tests, each of which has the one before it: `npm test`, `.ci/run` (gate.mjs), `.ci/run full` and `.ci/run all`.
+// tiers.test.mjs fails if a test or a test command is in none.
 import { globSync } from 'node:fs';
 import { root } from './runtime.mjs';
 
@@ -7,8 +7,11 @@ export const testFolders = ['src', 'ui', 'sim', 'test', 'bench', 'demo', 'script
 
 export const testFilesIn = (folder) => globSync(`${folder}/**/*.test.{ts,mjs}`, { cwd: root });
 
-/** Such a file is left to `npm run test:long`. */
-export const isLong = (file) => file.includes('.long.test.');
+const isLong = (file) => file.includes('.long.test.');
+
+export const quickFiles = () => testFolders.flatMap(testFilesIn).filter((file) => !isLong(file));
+
+export const longFiles = () => testFolders.flatMap(testFilesIn).filter(isLong);
 
 /** Only a test that hangs takes so long, also on a slow machine. */
 export const hangMs = 20 * 60_000;
@@ -31,7 +34,29 @@ export const slowestFirst = (files) => [
 /** Each command is a script of package.json and its arguments. The commands of a stage run two at a time, and stages one after another. */
 export const quickStages = [['test']];
 
-export const ciStages = [['earlier-releases'], ['test:long', 'trial install', 'site']];
+const besideLongTests = ['trial install', 'site'];
+
+export const fullStages = [['earlier-releases'], ['test:long', ...besideLongTests]];
+
+/** The long tests of three parts of `.ci/run full`, by their folder in `src/`, `sim/` or `test/`. The parts take about equally long. */
+const foldersByPart = {
+  storage: ['backup', 'backups', 'bucket', 'crash', 'engine', 'integrity', 'object-store', 'storage', 'wasm'],
+  cluster: ['cluster', 'interop', 'life', 'node', 'shortcuts', 'tenants', 'view'],
+  prometheus: ['day', 'differential', 'long-range', 'operator', 'promql', 'rules', 'scrape'],
+};
+
+/** The fourth part has all other files and commands, so a new one can't be forgotten. */
+const lastPart = 'program';
+
+export const partNames = [...Object.keys(foldersByPart), lastPart];
+
+export const partOf = (file) => partNames.find((part) => foldersByPart[part]?.includes(file.split('/')[1])) ?? lastPart;
+
+export function partStages(part) {
+  const longTests = `test:long --part=${part}`;
+  if (part !== lastPart) return [['earlier-releases'], [longTests]];
+  return [...quickStages, ['earlier-releases'], [longTests, ...besideLongTests]];
+}
 
 export const nightlyStages = (seed) => [
   [

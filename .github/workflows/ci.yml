@@ -13,7 +13,11 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 75
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [storage, cluster, prometheus, program]
     steps:
       - uses: actions/checkout@v4
         with:
@@ -29,9 +33,9 @@ jobs:
             ${{ runner.temp }}/cache/timbala-ci/senders-*
             ${{ runner.temp }}/cache/timbala-ci/kernels
             ${{ runner.temp }}/cache/go-build
-          key: ${{ github.workflow }}-${{ runner.arch }}-${{ hashFiles('.ci/*', 'test/**/go.sum', 'kernels/**', 'test/support/last-release.ts') }}
+          key: ${{ github.workflow }}-${{ runner.arch }}-${{ matrix.part }}-${{ hashFiles('.ci/*', 'test/**/go.sum', 'kernels/**', 'test/support/last-release.ts') }}
           restore-keys: ${{ github.workflow }}-${{ runner.arch }}-
       # As root, because it installs packages and makes network namespaces.
-      - run: sudo --preserve-env=CI env "PATH=$PATH" "XDG_CACHE_HOME=$RUNNER_TEMP/cache" bash .ci/run
+      - run: sudo --preserve-env=CI env "PATH=$PATH" "XDG_CACHE_HOME=$RUNNER_TEMP/cache" bash .ci/run full ${{ matrix.part }}
       # The cache is saved by the runner's own user.
       - run: sudo chown -R "$USER" "$RUNNER_TEMP/cache"

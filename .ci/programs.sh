@@ -1,0 +1,96 @@
+# shellcheck shell=bash
+# Installs the programs that each tier of .ci/run needs, unless they are there, and puts them on the PATH. If one can't be installed,
+# the run fails, because its tests would only be skipped.
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/timbala-ci
+export KERNEL_CACHE=$cache/kernels
+prometheus_version=$(cat .ci/prometheus-version)
+
+# Takes a program, and its packages in Debian.
+install_from_debian() {
+  command -v "$1" >/dev/null 2>&1 && return
+  apt-get update -qq
+  # A package would start a service of its own; only the binary is wanted.
+  printf '#!/bin/sh\nexit 101\n' > /usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${@:2}"
+}
+
+# Takes a program, and its package in conda-forge.
+install_from_conda() {
+  local directory=$cache/$2
+  export PATH=$PATH:$directory/bin
+  command -v "$1" >/dev/null 2>&1 && return
+  if ! command -v micromamba >/dev/null 2>&1; then
+    echo "PROGRAM_NOT_INSTALLED: the tests need $1; put it on the PATH, or micromamba, which installs it" >&2
+    exit 1
+  fi
+  # An interrupted installation may have left a part.
+  rm -rf "$directory"
+  micromamba create -y -q -p "$directory" -c conda-forge "$2"
+  command -v "$1" >/dev/null
+}
+
+# Takes a name for the cache, a version, the Go path of a project's programs, and the programs.
+compile_peer() {
+  local directory=$cache/$1-$2 program
+  for program in "${@:4}"; do
+    [ -x "$directory/$program" ] || GOBIN=$directory go install "$3/$program@$2"
+  done
+  export PATH=$directory:$PATH
+}
+
+# The gate compiles no peer, so its Prometheus is the distribution's.
+install_for_gate() {
+  # Prometheus's test scripts for PromQL are in its Go module.
+  install_from_debian go golang-go ca-certificates
+  go mod download "github.com/prometheus/prometheus@$prometheus_version"
+  install_from_debian prometheus prometheus
+  install_from_debian prometheus-alertmanager prometheus-alertmanager
+  install_from_debian chromium chromium
+  export TIMBALA_TEST_REQUIRE_PROMQL_SCRIPTS=1 TIMBALA_TEST_REQUIRE_PROMETHEUS=1 TIMBALA_TEST_REQUIRE_CHROMIUM=1
+
+  # Real nodes are cut off from each other in network namespaces.
+  install_from_debian ip iproute2
+  install_from_debian nft nftables
+
+  # The commands of the manual must run.
+  install_from_debian curl curl
+  install_from_debian htpasswd apache2-utils
+  install_from_debian openssl openssl
+
+  # A real systemd checks the unit. In `full`, the package is also installed and upgraded under it.
+  install_from_debian /lib/systemd/systemd systemd libnss-systemd
+}
+
+install_for_full() {
+  install_from_debian prometheus-node-exporter prometheus-node-exporter
+
+  # Buckets are tested with a real S3 server, and the chart with Helm and the API server of Kubernetes, which needs etcd.
+  # Discovery is tested with that server too, and with Consul.
+  install_from_conda weed seaweedfs
+  install_from_conda helm kubernetes-helm
+  install_from_conda kube-apiserver kubernetes-server
+  install_from_conda etcd etcd
+  install_from_conda consul consul
+
+  # The comparisons want a Prometheus of today, which the distribution does not have.
+  compile_peer prometheus "$prometheus_version" github.com/prometheus/prometheus/cmd prometheus promtool
+  compile_peer victoriametrics v1.151.0 github.com/VictoriaMetrics/VictoriaMetrics/app vmagent victoria-metrics
+}
+
+# These two take minutes to build, so only `all` tries their pages of the manual.
+install_further_senders() {
+  local telegraf_version=v1.37.2 collector_version=v0.165.0 collector=go.opentelemetry.io/collector
+  local directory=$cache/senders-$telegraf_version-$collector_version
+  export PATH=$directory:$PATH
+  [ -x "$directory/telegraf" ] ||
+    GOBIN=$directory go install -tags custom,inputs.mem,outputs.http,serializers.prometheusremotewrite \
+      "github.com/influxdata/telegraf/cmd/telegraf@$telegraf_version"
+  [ -x "$directory/otelcol" ] && return
+  cat > "$directory/otelcol.yml" <<END
+dist: { name: otelcol, output_path: "$directory" }
+receivers: [gomod: $collector/receiver/otlpreceiver $collector_version]
+processors: [gomod: $collector/processor/batchprocessor $collector_version]
+exporters: [gomod: $collector/exporter/otlphttpexporter $collector_version]
+END
+  go run "$collector/cmd/builder@$collector_version" --config "$directory/otelcol.yml"
+}

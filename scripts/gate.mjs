@@ -1,0 +1,1 @@
+export const gateFiles = ['test/crash/crash.long.test.ts'];
