@@ -1,6 +1,6 @@
 // `npm run bench -- NAME [options]`: benchmarks beside the peers whose binaries are found; prints markdown tables. docs/benchmarks.md
 // says what each of them measures.
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { removeDirectory, temporaryDirectory } from '../test/support/processes.ts';
 import { findProgram, repositoryRoot } from '../test/support/servers.ts';
@@ -66,7 +66,7 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape
   --seed=N                   of the load (default 1)
   --label-padding=N          characters added to the 250 bytes of labels of each series (default 0)
   --request-scale=FACTOR     1.2: a fifth more samples in each request (default 1)
-  --capture=FILE             recorded requests for the storage benchmark
+  --capture=FILE             recorded requests for the storage benchmark, instead of those in TIMBALA_TEST_DATA
   --directory=DIRECTORY      where servers keep their data (default: a temporary directory)`;
 
 const { values: flags, positionals } = parseArgs({
@@ -94,7 +94,7 @@ const { values: flags, positionals } = parseArgs({
     seed: { type: 'string', default: '1' },
     'label-padding': { type: 'string', default: '0' },
     'request-scale': { type: 'string', default: '1' },
-    capture: { type: 'string', default: join(repositoryRoot, '..', 'shared', 'data', 'capture-15s.rw.zst') },
+    capture: { type: 'string' },
     directory: { type: 'string' },
     help: { type: 'boolean', default: false },
   },

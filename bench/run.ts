@@ -22,7 +22,7 @@ export interface BenchOptions {
   readonly labelPadding: number;
   /** The number of samples in each request is multiplied by this. */
   readonly requestScale: number;
-  readonly captureFile: string;
+  readonly captureFile: string | undefined;
 }
 
 /** A checkout of this repository, and its name in tables. */

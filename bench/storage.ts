@@ -1,9 +1,9 @@
 // S1: bytes a sample takes on disk once the data is in its final form, on a recorded capture (real values compress as no
 // generated ones do) or, where there is none, on a generated load with churn.
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { zstdDecompressSync } from 'node:zlib';
 import { hourMs, secondMs } from '../src/base/index.ts';
+import { countSamples, decodeCapture, defaultCapture } from '../test/support/capture.ts';
 import { directoryBytes } from '../test/support/usage.ts';
 import { type LoadBody, loadDefaults, prepareLoad } from './load/generator.ts';
 import { sendTo } from './load/sender.ts';
@@ -13,36 +13,19 @@ import { type BenchOptions, loadEndMs, Measurements, scaled, withServer } from '
 
 const quietTimeoutMs = 120 * secondMs;
 const settledMs = 15 * secondMs;
-/** The capture's number of samples is not in the file; its README states it. */
-const captureSamplesCount = 1_119_569;
-const captureBodySamplesMax = 2000;
-
-/**
- * A capture is a zstd file of bodies one after another, each behind its length (4 bytes, little-endian), in time order: one
- * shard, since a series may be in any body.
- */
-function readCapture(file: string): LoadBody[] {
-  const bytes = zstdDecompressSync(readFileSync(file));
-  const bodies: LoadBody[] = [];
-  for (let at = 0; at < bytes.length;) {
-    const length = bytes.readUInt32LE(at);
-    bodies.push({ shard: 0, samplesCount: captureBodySamplesMax, body: bytes.subarray(at + 4, at + 4 + length) });
-    at += 4 + length;
-  }
-  return bodies;
-}
 
 export function loadForStorage(options: BenchOptions): {
   name: string;
   bodies: readonly LoadBody[];
   samplesCount: number;
 } {
-  if (existsSync(options.captureFile)) {
-    return { name: 'capture at 15 s', bodies: readCapture(options.captureFile), samplesCount: captureSamplesCount };
+  if (options.captureFile !== undefined || !defaultCapture.skip) {
+    const captured = decodeCapture(readFileSync(options.captureFile ?? defaultCapture.path()));
+    // A series may be in any body, so only a single shard keeps its samples in order.
+    const bodies = captured.map((body) => ({ shard: 0, samplesCount: countSamples(body), body }));
+    return { name: 'capture at 15 s', bodies, samplesCount: bodies.reduce((sum, each) => sum + each.samplesCount, 0) };
   }
-  console.error(
-    `SKIPPED: no capture ${options.captureFile} (--capture=FILE): generated values instead, which say less`,
-  );
+  console.error(`${defaultCapture.skip}\nWithout it or --capture=FILE, the values are generated, which says less.`);
   const durationMs = 6 * hourMs;
   const load = prepareLoad({
     ...loadDefaults,

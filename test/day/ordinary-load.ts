@@ -4,9 +4,9 @@ import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import { hourMs, secondMs } from '../../src/base/index.ts';
-import { sharedRules } from '../rules/support.ts';
 import { startNodeExporter } from '../scrape/node-exporter.ts';
 import type { Ending } from '../scrape/support.ts';
+import { externalData } from '../support/external-data.ts';
 import { PrometheusApi, type QueryData } from '../support/prometheus-api.ts';
 import type { LoadSize, RuleGroup } from './load.ts';
 import type { Server } from './servers.ts';
@@ -29,7 +29,7 @@ export async function nodeExporterText(t: Ending): Promise<LoadSize['moreText']>
 }
 
 export async function ordinarySize(t: Ending): Promise<LoadSize> {
-  const folder = join(sharedRules, 'kube-prometheus');
+  const folder = externalData('rules/kube-prometheus').path();
   const groupsOf = (name: string) =>
     (parse(readFileSync(join(folder, name), 'utf8')) as { spec: { groups: RuleGroup[] } }).spec.groups;
   return {

@@ -10,16 +10,18 @@ import { generatedParser as parser } from '../../src/server/operator/generated-f
 import { GeneratedFolder } from '../../src/server/operator/generated-folder.ts';
 import { objectOfJob } from '../../src/server/operator/objects.ts';
 import { scratchFolder } from '../scrape/support.ts';
+import { externalData } from '../support/external-data.ts';
 import { findProgram } from '../support/servers.ts';
-import { mountConfig, mountVolume, sharedOperator, withoutRecording, withPlaceholdersFilled } from './support.ts';
+import { mountConfig, mountVolume, withPlaceholdersFilled } from './support.ts';
 
-const skip = withoutRecording || (!findProgram('promtool') && 'SKIPPED, NOT PROVED: promtool is not on the PATH');
+const archive = externalData('operator/expected.tar.gz');
+const skip = archive.skip || (!findProgram('promtool') && 'SKIPPED, NOT PROVED: promtool is not on the PATH');
 const lacked =
   /(\w+)_sd_configs: this service discovery is not|(sigv4) is unknown|(dns)_sd_configs.0.type| \/(?!etc\/prometheus)\S+ is (forbidden)/;
 
 test('every file that promtool accepts loads, and each job that is left out is named', { skip }, async (t) => {
   const [all, folder] = [scratchFolder(), scratchFolder()];
-  execFileSync('tar', ['-xzf', join(sharedOperator, 'expected.tar.gz'), '-C', all]);
+  execFileSync('tar', ['-xzf', archive.path(), '-C', all]);
   const texts = new Map(readdirSync(all).map((name) => [name, readFileSync(join(all, name), 'utf8')]));
   for (const [name, text] of texts) writeFileSync(join(all, name), withPlaceholdersFilled(text));
   const { stdout } = spawnSync('promtool', ['check', 'config', '--syntax-only', ...texts.keys()], {

@@ -1,6 +1,5 @@
 // The output of the Prometheus Operator for tests: what the real one has written, and volumes that change as those of a kubelet do.
 import {
-  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -13,12 +12,12 @@ import {
 import { basename, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { stringify } from 'yaml';
-import { repositoryRoot } from '../support/servers.ts';
+import { externalData } from '../support/external-data.ts';
 
 /** It names foreign hosts, so only a test in a network of its own may scrape it. */
-export const sharedOperator = join(repositoryRoot, '..', 'shared', 'operator');
-export const withoutRecording = !existsSync(sharedOperator) && `SKIPPED, NOT PROVED: ${sharedOperator} is missing`;
-export const recordedPath = (name: string): string => join(sharedOperator, 'recording', name);
+const recording = externalData('operator/recording');
+export const withoutRecording = recording.skip;
+export const recordedPath = (name: string): string => recording.path(name);
 export const recorded = (name: string): string => readFileSync(recordedPath(name), 'utf8');
 
 /** In the layout of the Operator. */

@@ -1,15 +1,20 @@
 // Rule files of other projects load, and their unit tests pass as they do with promtool.
 import assert from 'node:assert/strict';
 import { globSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { timbala } from '../backups/support.ts';
-import { Scratch, sharedRules, withoutSharedRules } from './support.ts';
+import { externalData } from '../support/external-data.ts';
+import { Scratch } from './support.ts';
 
 const scratch = new Scratch();
+const collections = ['awesome-prometheus-alerts', 'kube-prometheus', 'kubernetes-mixin', 'compliance'].map((name) =>
+  externalData(`rules/${name}`),
+);
+const skip = collections.find((each) => each.skip)?.skip;
 
-test('all real rule files load', { skip: withoutSharedRules }, async () => {
-  const files = globSync(join(sharedRules, '**', '*.{yml,yaml}')).filter((path) => !path.includes('/tests/'));
+test('all real rule files load', { skip }, async () => {
+  const patterns = collections.map((each) => each.path('**', '*.{yml,yaml}'));
+  const files = globSync(patterns).filter((path) => !path.includes('/tests/'));
   const counts = [...(await timbala(['rules', 'check', ...files])).matchAll(/: ([\d,]+) rules? in/g)].map(([, count]) =>
     Number(count),
   );

@@ -1,16 +1,13 @@
-// What the tests of rules need from outside: rule files of other projects, promtool, and a place for files of their own.
+// What the tests of rules need from outside: promtool, and a place for files of their own.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after } from 'node:test';
 import type { ShownGroup } from '../../src/api/index.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
-import { findPrometheus, findProgram, repositoryRoot } from '../support/servers.ts';
-
-export const sharedRules = join(repositoryRoot, '..', 'shared', 'rules');
-export const withoutSharedRules = !existsSync(sharedRules) && `SKIPPED, NOT PROVED: ${sharedRules} is missing`;
+import { findPrometheus, findProgram } from '../support/servers.ts';
 
 /** Debian's is too old. */
 const promtoolPath = findProgram(join(dirname(findPrometheus(3, false)?.path ?? '/none/none'), 'promtool'));

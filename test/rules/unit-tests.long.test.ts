@@ -1,12 +1,13 @@
 // `timbala rules test` has the verdict of `promtool test rules`: on the tests of kubernetes-mixin, and on changed ones.
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { timbala } from '../backups/support.ts';
+import { externalData } from '../support/external-data.ts';
 import { casesCount, testRandom } from '../support/seeds.ts';
-import { promtool, Scratch, sharedRules, withoutPromtool, withoutSharedRules } from './support.ts';
+import { promtool, Scratch, withoutPromtool } from './support.ts';
 
 interface Case {
   input_series: { values: string }[];
@@ -14,9 +15,9 @@ interface Case {
   promql_expr_test?: { eval_time: string; exp_samples?: { value: number }[] }[];
 }
 
-const skip = withoutSharedRules || withoutPromtool;
-const folder = join(sharedRules, 'kubernetes-mixin', 'tests');
-const files = globSync(join(folder, '*.yaml')).sort();
+const mixinTests = externalData('rules/kubernetes-mixin/tests');
+const skip = mixinTests.skip || withoutPromtool;
+const files = skip ? [] : globSync(mixinTests.path('*.yaml')).sort();
 const scratch = new Scratch();
 
 test('the tests of kubernetes-mixin pass', { skip }, async () => {
@@ -47,7 +48,7 @@ test('changed tests fail exactly if they fail with promtool', { skip }, async ()
       change(each);
       return scratch.write(`${index}-${basename(path)}`, {
         ...file,
-        rule_files: file.rule_files.map((name) => join(folder, name)),
+        rule_files: file.rule_files.map((name) => mixinTests.path(name)),
         tests: [each],
       });
     });

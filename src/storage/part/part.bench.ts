@@ -1,15 +1,14 @@
 // Measures size and speed of parts with real samples (S1 of docs/benchmarks.md): writes parts of 2 h and merges them into one day. The
-// capture is ../shared/data/capture-15s.rw.zst beside the repository, or the given path. `node src/storage/part/part.bench.ts [capture]`.
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+// capture is the given file, or the one in TIMBALA_TEST_DATA: `node src/storage/part/part.bench.ts [capture]`.
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { zstdDecompressSync } from 'node:zlib';
-import snappy from 'snappyjs';
-import { ByteReader, dayMs, hourMs } from '../../base/index.ts';
+import { dayMs, hourMs } from '../../base/index.ts';
 import { encodeLabels, Labels, SampleBuffer } from '../../model/index.ts';
 import { NodeDisk } from '../../node/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
 import { loadTestModule } from '../../../test/fixtures/wasm/modules.ts';
+import { decodeCapture, defaultCapture, samplesOf } from '../../../test/support/capture.ts';
 import { mergeParts, openPart, PartCaches, PartWriter, type PartOptions, type PartSeries } from './index.ts';
 
 interface CapturedSeries {
@@ -19,56 +18,17 @@ interface CapturedSeries {
   readonly bits: bigint[];
 }
 
-/** Decodes the series of a remote write 1.0 request. Throws if it is malformed. */
-function decodeRequest(body: Uint8Array, add: (labels: Labels, timeMs: number, bits: bigint) => void): void {
-  for (const series of messages(body, 1)) {
-    const labels = Labels.of(messages(series, 1).map((label) => [text(label, 1), text(label, 2)] as const));
-    for (const sample of messages(series, 2)) {
-      let bits = 0n;
-      let timeMs = 0;
-      const reader = new ByteReader(sample);
-      while (reader.remaining > 0) {
-        const tag = reader.uvarint();
-        if (tag === 9) bits = new DataView(Uint8Array.from(reader.bytes(8)).buffer).getBigUint64(0, true);
-        else timeMs = reader.uvarint();
-      }
-      add(labels, timeMs, bits);
-    }
-  }
-}
-
-function messages(bytes: Uint8Array, field: number): Uint8Array[] {
-  const found: Uint8Array[] = [];
-  const reader = new ByteReader(bytes);
-  while (reader.remaining > 0) {
-    const tag = reader.uvarint();
-    if ((tag & 7) !== 2) throw new Error(`wire type ${tag & 7}`);
-    const contents = reader.bytes(reader.uvarint());
-    if (tag >>> 3 === field) found.push(contents);
-  }
-  return found;
-}
-
-function text(message: Uint8Array, field: number): string {
-  return Buffer.from(messages(message, field)[0] ?? []).toString('utf8');
-}
-
-function readCapture(path: string): CapturedSeries[] {
-  const raw = zstdDecompressSync(readFileSync(path));
-  const view = new DataView(raw.buffer, raw.byteOffset, raw.byteLength);
+function readSeries(path: string): CapturedSeries[] {
   const byKey = new Map<string, CapturedSeries>();
-  for (let at = 0; at < raw.length;) {
-    const length = view.getUint32(at, true);
-    const body = snappy.uncompress(raw.subarray(at + 4, at + 4 + length));
-    decodeRequest(body, (labels, timeMs, bits) => {
+  for (const body of decodeCapture(readFileSync(path))) {
+    for (const { labels, timeMs, bits } of samplesOf(body)) {
       const key = labels.key();
       let series = byKey.get(key);
       if (!series) byKey.set(key, (series = { labels, times: [], bits: [] }));
-      if (timeMs === series.times.at(-1)) return;
+      if (timeMs === series.times.at(-1)) continue;
       series.times.push(timeMs);
       series.bits.push(bits);
-    });
-    at += 4 + length;
+    }
   }
   return [...byKey.values()].sort((a, b) => Labels.compare(a.labels, b.labels));
 }
@@ -105,12 +65,7 @@ function timed<Result>(what: string, samplesCount: number, run: () => Result): R
 }
 
 function main(): void {
-  const path = process.argv[2] ?? join(import.meta.dirname, '../../../../shared/data/capture-15s.rw.zst');
-  if (!existsSync(path)) {
-    console.log(`no capture at ${path}: nothing measured`);
-    return;
-  }
-  const all = readCapture(path);
+  const all = readSeries(process.argv[2] ?? defaultCapture.path());
   const samplesCount = all.reduce((sum, { times }) => sum + times.length, 0);
   console.log(`${all.length} series, ${samplesCount} samples`);
   const root = mkdtempSync(join(tmpdir(), 'timbala-part-'));
