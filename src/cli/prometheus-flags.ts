@@ -29,7 +29,7 @@ export const prometheusFlags: readonly (readonly [names: readonly string[], advi
     'not needed: the Status page shows problems, and there is no notification stream',
   ],
   [
-    ['web.console.templates', 'web.console.libraries', 'web.user-assets'],
+    ['web.console.templates', 'web.console.libraries', 'web.user-assets', 'web.local-assets'],
     'not supported: Timbala serves no console templates or user assets',
   ],
   [['web.page-title'], 'not supported: the title of the web interface is fixed'],
@@ -43,6 +43,7 @@ export const prometheusFlags: readonly (readonly [names: readonly string[], advi
   [['storage.tsdb.retention.time', 'storage.tsdb.retention'], 'use --retention, such as --retention=90d'],
   [['storage.tsdb.retention.size'], 'use --retention, such as --retention=500GB or --retention=90d,500GB'],
   [['storage.tsdb.no-lockfile'], 'not supported: a node always locks its data directory'],
+  [['storage.tsdb.use-lockfile'], 'not needed: a node always locks its data directory'],
   [
     [
       'storage.tsdb.min-block-duration',
@@ -80,6 +81,7 @@ export const prometheusFlags: readonly (readonly [names: readonly string[], advi
       'storage.agent.checkpoint-from-in-memory-series',
       'storage.agent.checkpoint-batch-size',
       'storage.agent.no-lockfile',
+      'storage.agent.use-lockfile',
     ],
     'not supported: Timbala has no agent mode, but a Prometheus agent can write to it',
   ],
