@@ -45,7 +45,8 @@ test('every trial is in a tier', () => {
 test('every course of faults is in a tier', () => {
   const nightly = trialCommands.filter(([name]) => name === 'cluster').map(([, course]) => course);
   assert.match(read('test/cluster/cluster.long.test.ts'), /'brief'/);
-  assert.deepEqual(new Set(Object.keys(courses)), new Set(['brief', ...nightly]));
+  assert.match(read('test/cluster/upgrade.long.test.ts'), /'brief-upgrade'/);
+  assert.deepEqual(new Set(Object.keys(courses)), new Set(['brief', 'brief-upgrade', ...nightly]));
 });
 
 test('every file with tests is in a tier', () => {

@@ -1,4 +1,4 @@
-// Courses of faults over a cluster under load, and what has to hold in the end. Each is run by `main.ts`; the brief one in CI too.
+// Courses of faults over a cluster under load, and what has to hold in the end. Each is run by `main.ts`; the brief ones in CI too.
 import { ownFormats } from '../../src/cluster/index.ts';
 import { secondMs } from '../../src/base/index.ts';
 import { lastReleaseVersion, type ReleaseVersion } from '../support/last-release.ts';
@@ -148,6 +148,20 @@ export const courses: Readonly<Record<string, Course>> = {
       alerting((lasting) => isolated(0, 'both', lasting), 'MemberDead', 'AnswersIncomplete'),
       alerting((lasting) => diskFull(smallDisk, lasting), 'DiskFull', 'NoNodeToSpare'),
       alerting((lasting) => bothKilled([1, 2], lasting), 'NodeDown', 'WritesFail', 'AnswersIncomplete'),
+    ],
+  },
+  // While node 1 is dead, every write and every complete result needs a member of each version.
+  'brief-upgrade': {
+    nodesCount: 3,
+    load: lightLoad,
+    beginsWith: lastReleaseVersion,
+    faults: [
+      nothing(2 * secondMs, `all of ${lastReleaseVersion}`),
+      upgraded(0),
+      reading(formatsOf(lastReleaseVersion)),
+      rulesSet(0),
+      killed(1, 2 * secondMs),
+      setBack(0, lastReleaseVersion),
     ],
   },
   versions: upgradeFrom(lastReleaseVersion),
