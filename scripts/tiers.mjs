@@ -18,6 +18,10 @@ export const hangMs = 20 * 60_000;
 
 /** These begin first, so that a run does not end with one of them alone. A run names its slowest files. */
 export const slowFiles = [
+  'test/e2e/interop.long.test.ts',
+  'test/e2e/last-release.long.test.ts',
+  'test/tenants/isolation.long.test.ts',
+  'test/view/combinations.long.test.ts',
   'test/crash/crash.long.test.ts',
   'test/bucket/faults.long.test.ts',
   'test/watch/dashboard.long.test.ts',
@@ -38,11 +42,11 @@ const besideLongTests = ['trial install', 'site'];
 
 export const fullStages = [['earlier-releases'], ['test:long', ...besideLongTests]];
 
-/** The long tests of three parts of `.ci/run full`, by their folder in `src/`, `sim/` or `test/`. The parts take about equally long. */
+/** The long tests of three parts of `.ci/run full`, by their folder in `src/`, `sim/` or `test/`. */
 const foldersByPart = {
   storage: ['backup', 'backups', 'bucket', 'crash', 'engine', 'integrity', 'object-store', 'storage', 'wasm'],
   cluster: ['cluster', 'interop', 'life', 'node', 'shortcuts', 'tenants', 'view'],
-  prometheus: ['day', 'differential', 'long-range', 'operator', 'promql', 'rules', 'scrape'],
+  prometheus: ['day', 'differential', 'e2e', 'long-range', 'operator', 'promql', 'rules', 'scrape'],
 };
 
 /** The fourth part has all other files and commands, so a new one can't be forgotten. */
