@@ -37,6 +37,7 @@ export const gateFiles = [
   'test/engine/writers.long.test.ts',
   'test/integrity/correlated.long.test.ts',
   'test/integrity/old-bugs.long.test.ts',
+  'test/integrity/planted-values.long.test.ts',
 
   // Deletes and retention remove what they should, and nothing else.
   'src/cluster/deletes.long.test.ts',
