@@ -44,7 +44,6 @@ install_for_gate() {
   install_from_debian go golang-go ca-certificates
   go mod download "github.com/prometheus/prometheus@$prometheus_version"
   install_from_debian prometheus prometheus
-  install_from_debian prometheus-alertmanager prometheus-alertmanager
   install_from_debian chromium chromium
   export TIMBALA_TEST_REQUIRE_PROMQL_SCRIPTS=1 TIMBALA_TEST_REQUIRE_PROMETHEUS=1 TIMBALA_TEST_REQUIRE_CHROMIUM=1
 
@@ -62,6 +61,7 @@ install_for_gate() {
 }
 
 install_for_full() {
+  install_from_debian prometheus-alertmanager prometheus-alertmanager
   install_from_debian prometheus-node-exporter prometheus-node-exporter
 
   # Buckets are tested with a real S3 server, and the chart with Helm and the API server of Kubernetes, which needs etcd.

@@ -62,6 +62,7 @@ export const gateFiles = [
   'test/backups/restored-settings.long.test.ts',
   'test/bucket/copies.long.test.ts',
   'test/bucket/local-files.long.test.ts',
+  'test/bucket/losses.long.test.ts',
   'test/bucket/moves.long.test.ts',
 
   // Each simulator runs a few seeds, and its written cases.
