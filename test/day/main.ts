@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { parseDuration } from '../../src/promql/numbers/index.ts';
 import { hasNamespaces, isStarted, runInside } from '../cluster/machines.ts';
+import { withoutRecording } from '../operator/support.ts';
 import { withEnding } from '../scrape/support.ts';
 import { release, type ReleaseVersion } from '../support/last-release.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
@@ -18,6 +19,7 @@ import { runLeaks } from './leaks.ts';
 import { runLongDay } from './long.ts';
 import { openNetwork } from './network.ts';
 import { runOperatorDay } from './operator.ts';
+import { kubePrometheusRules } from './ordinary-load.ts';
 import { prometheusProgram } from './servers.ts';
 import { runShortDay } from './short.ts';
 
@@ -70,6 +72,11 @@ async function runSeed(): Promise<number> {
 async function runSeeds(): Promise<number> {
   if (!prometheusProgram || !alertmanagerProgram || !hasNamespaces()) {
     console.log('SKIPPED, NOT PROVED: a day needs Prometheus 3, prometheus-alertmanager, and namespaces (unshare, ip)');
+    return 0;
+  }
+  const withoutData = (form === 'long' && kubePrometheusRules.skip) || (form === 'operator' && withoutRecording);
+  if (withoutData) {
+    console.log(withoutData);
     return 0;
   }
   const checkout = existsSync(values.program) ? resolve(values.program) : release(values.program as ReleaseVersion);

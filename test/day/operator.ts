@@ -18,7 +18,6 @@ import {
   recorded,
   recordedPath,
   ruleFileName,
-  withoutRecording,
   withPlaceholdersFilled,
 } from '../operator/support.ts';
 import { dataAt, eventually, serve, textType } from '../scrape/support.ts';
@@ -110,7 +109,7 @@ export async function runOperatorDay({
   checkout,
   patienceMs = 60 * secondMs,
 }: Setting): Promise<void> {
-  assert.equal(withoutRecording || withoutApiServer, false);
+  assert.equal(withoutApiServer, false);
   const [room, random] = [new ServerRoom(t, folder), new SeededRandom(seed)];
   const pick = <Item>(all: readonly Item[]): Item => present(all[Math.floor(random.float() * all.length)], 'an item');
   const [prometheus, members] = await Promise.all([

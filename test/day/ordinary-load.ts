@@ -28,8 +28,10 @@ export async function nodeExporterText(t: Ending): Promise<LoadSize['moreText']>
   return (seconds) => writers.map((write) => write(seconds)).join('\n');
 }
 
+export const kubePrometheusRules = externalData('rules/kube-prometheus');
+
 export async function ordinarySize(t: Ending): Promise<LoadSize> {
-  const folder = externalData('rules/kube-prometheus').path();
+  const folder = kubePrometheusRules.path();
   const groupsOf = (name: string) =>
     (parse(readFileSync(join(folder, name), 'utf8')) as { spec: { groups: RuleGroup[] } }).spec.groups;
   return {

@@ -13,7 +13,7 @@ test('the directory may be absolute, or relative to the repository', () => {
   }
 });
 
-test('missing data skips a test and ends a trial, with the cause and the page that helps', () => {
+test('missing data skips a test and ends a benchmark, with the cause and the page that helps', () => {
   const causes = [
     ['', /TIMBALA_TEST_DATA is not set; see docs\/contributing/],
     ['typo', /TIMBALA_TEST_DATA lacks .*typo.src; see docs\/contributing/],
