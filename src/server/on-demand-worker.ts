@@ -86,8 +86,12 @@ export class OnDemandWorker<Methods extends Handlers> {
     this.#running = undefined;
     this.#idle?.cancel();
     running?.peer.close(`the ${this.#options.name} has ended: ${reason}; try again`);
+    const terminated = running?.worker.terminate();
+    // At a stop, the worker may be in the middle of a read, so storage must keep what it has pinned. An idle or dead worker has no
+    // reads, and must be disconnected at once, because the next call may start another one.
+    if (this.#isClosed) await terminated;
     running?.disconnect?.();
-    await running?.worker.terminate();
+    await terminated;
   }
 
   close(): Promise<void> {

@@ -296,6 +296,8 @@ export class ScrapeService implements NodeFeature<ScrapingSettings> {
     this.#state = 'closed';
     if (this.#peer)
       await waitAtMost(this.#options.clock, stopMsMax, this.#peer.call('stop', undefined).catch(reportIfBug));
+    // Requests that arrive while the thread ends get empty reports instead of errors.
+    this.#peer = undefined;
     await this.#worker.close();
   }
 }
