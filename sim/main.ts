@@ -4,6 +4,7 @@
 //   npm run sim -- retention FIRST COUNT  the same, while retention by selector changes
 //   npm run sim -- bucket FIRST COUNT  the same, while wiped nodes take over their objects in a bucket
 //   npm run sim -- mutants [WORDS]    planted bugs, or those with these words in their names, and what shows each of them
+//   npm run sim -- cost [SIZE…] [WORD]  what writes, reads and faults cost, by the number of members; only scenarios with this word
 //   npm run sim -- rules FIRST COUNT  rules under faults, and changes of their documents
 //   npm run sim -- scrape FIRST COUNT  members that share targets, under faults
 //   npm run sim -- membership [SIZE…] gossip: how fast a death is found, and what it costs, by the size of the cluster
@@ -14,6 +15,7 @@ import { changedUnderFaults } from './cluster/document-cases.ts';
 import { mutants } from './cluster/mutants.ts';
 import { addUp, catchMutant, runScenario, type Totals } from './cluster/run.ts';
 import type { ScenarioOptions } from './cluster/scenario.ts';
+import { judgeCosts } from './cost/report.ts';
 import { printMeasurements } from './membership.ts';
 import { catchRuleMutant, ruleMutants } from './rules/mutants.ts';
 import { runRuleScenario } from './rules/scenario.ts';
@@ -120,6 +122,10 @@ async function main([what = 'seeds', ...rest]: readonly string[]): Promise<boole
   if (what === 'membership') {
     await printMeasurements(numbers);
     return true;
+  }
+  if (what === 'cost') {
+    const word = rest.find((each) => Number.isNaN(Number(each)));
+    return judgeCosts(numbers.filter(Number.isFinite), word ?? '', print);
   }
   if (what === 'rules') return runEach(runRules, ...numbers);
   if (what === 'scrape') return runEach(runScrapeScenario, ...numbers);

@@ -1,7 +1,7 @@
 // Checks a simulated cluster against the promises of docs/cluster.md. It remembers what clients know: every sample, every
 // acknowledgement with its time, and every delete. An answer is judged by what had been acknowledged when the query was sent.
 import { minuteMs } from '../../src/base/index.ts';
-import type { Sample } from './data.ts';
+import { keyOf, type Sample } from './data.ts';
 import type { Expiry } from './horizon-checker.ts';
 
 /** A client's write. Its samples may count as newer than a delete until `endMs`, when the coordinator has answered or crashed. */
@@ -69,8 +69,6 @@ interface Asked {
   /** All nodes have had the same retention for a while. */
   readonly isAtRest: boolean;
 }
-
-const keyOf = ({ series, timestampMs }: Sample): string => `${series}@${timestampMs}`;
 
 export class Checker {
   readonly violations: Violation[] = [];

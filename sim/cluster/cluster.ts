@@ -1,5 +1,6 @@
 // A simulated cluster: machines with disks that survive crashes, processes that do not, and clients that write and query.
 // `scenario.ts` decides what happens, and when.
+import { isDeepStrictEqual } from 'node:util';
 import { dayMs, hourMs, minuteMs, type SeededRandom, windowMs } from '../../src/base/index.ts';
 import {
   type ClusterNode,
@@ -9,15 +10,16 @@ import {
   planAlone,
   planEverything,
   replicasCount,
+  windowStartOf,
 } from '../../src/cluster/index.ts';
 import { SimWorld } from '../world.ts';
 import { Checker } from './checker.ts';
 import {
+  type DataSize,
   decodeSamples,
   digestOf,
   encodeSamples,
   isHistogram,
-  partitionOf,
   partitionsCount,
   type Sample,
   seriesCount,
@@ -79,6 +81,7 @@ export class SimCluster {
   /** All processes that were started, for their counters. */
   readonly processes: Process[] = [];
   readonly plant: Plant;
+  readonly size: DataSize;
   readonly bucket: ModelBucket | undefined;
   /** Stores whose nodes have acknowledged a histogram. */
   readonly #storingHistograms = new Set<string>();
@@ -97,6 +100,7 @@ export class SimCluster {
     this.#seed = seed;
     this.#hasWrongClock = seed % 4 === 0;
     this.plant = plant;
+    this.size = plant.size ?? { partitionsCount, seriesCount };
     this.bucket = plant.hasBucket ? new Map() : undefined;
     if (plant.hasOldMember) this.upgradedMs = Number.POSITIVE_INFINITY;
     this.world = new SimWorld(seed, startMs);
@@ -118,7 +122,7 @@ export class SimCluster {
   }
 
   #newDisk(): ModelDisk {
-    return new ModelDisk(this.newStoreId());
+    return new ModelDisk(this.newStoreId(), this.size.partitionsCount);
   }
 
   /** Adds a machine with an empty disk, which starts after `delayMs`. It looks for a cluster at `peers` until it finds one. */
@@ -314,7 +318,7 @@ export class SimCluster {
 
   // Clients
 
-  newSample(series = this.random.below(seriesCount)): Sample {
+  newSample(series = this.random.below(this.size.seriesCount)): Sample {
     const window = this.random.below(4);
     // There are few different timestamps, so that some samples get two values.
     const timestampMs =
@@ -423,7 +427,7 @@ export class SimCluster {
     const { version } = node.state.clusterState.selectorRetention;
     const isWhole = mustBeComplete || this.random.below(3) > 0;
     const fromMs = isWhole ? startMs - 4 * windowMs : startMs - this.random.below(300) * minuteMs;
-    const toMs = isWhole ? startMs + hourMs : fromMs + this.random.below(300) * minuteMs;
+    const toMs = isWhole ? Math.max(startMs + hourMs, this.nowMs) : fromMs + this.random.below(300) * minuteMs;
     const selection = { fromMs, toMs, wanted: new Uint8Array(0) };
     try {
       const { frames, warnings } = await node.read(selection, isOracle ? planEverything : undefined);
@@ -512,25 +516,33 @@ export class SimCluster {
     return this.#differing();
   }
 
+  /** The active members whose disks have samples of partitions that they do not own. */
+  keepingForeign(): NodeName[] {
+    const keeping = this.actives.filter(({ state }) =>
+      this.#unexpiredAt(state.name)
+        .keys()
+        .some((partition) => !state.isOwner(partition)),
+    );
+    return keeping.map(({ state }) => state.name);
+  }
+
   /** Names a partition whose owners have different samples; undefined if there is none. */
   #differing(): string | undefined {
-    for (let partition = 0; partition < partitionsCount; partition++) {
-      const owners = this.nodes.filter(({ state }) => state.isOwner(partition));
-      const [first, ...others] = owners.map(({ state }) => this.#digestAt(state.name, partition));
-      if (others.some((digest) => digest !== first)) return `owners of ${partition} differ`;
+    const copies = this.nodes.map(({ state }) => ({ state, samples: this.#unexpiredAt(state.name) }));
+    for (let partition = 0; partition < this.size.partitionsCount; partition++) {
+      const owners = copies.filter(({ state }) => state.isOwner(partition));
+      const [first, ...others] = owners.map(({ samples }) => digestOf(samples.get(partition) ?? []));
+      if (others.some((digest) => !isDeepStrictEqual(digest, first))) return `owners of ${partition} differ`;
     }
     return undefined;
   }
 
-  #digestAt(name: NodeName, partition: number): string {
-    const { process } = this.machines.get(name) ?? {};
-    if (!process) return '';
-    const isExpired = ({ timestampMs }: Sample): boolean =>
-      Math.floor(timestampMs / windowMs) * windowMs + windowMs < this.expiredMs;
-    const { samplesCount, sum } = digestOf(
-      process.store.visible.filter((sample) => partitionOf(sample.series) === partition && !isExpired(sample)),
-    );
-    return `${samplesCount} ${sum}`;
+  /** By partition. */
+  #unexpiredAt(name: NodeName): Map<number, Sample[]> {
+    const store = this.machines.get(name)?.process?.store;
+    if (!store) return new Map();
+    const kept = store.visible.filter(({ timestampMs }) => windowStartOf(timestampMs) + windowMs >= this.expiredMs);
+    return Map.groupBy(kept, ({ series }) => store.disk.partitionOf(series));
   }
 
   /** Windows that end before this time may be gone on one node, and still exist on another. */

@@ -1,4 +1,4 @@
-// The data of simulated clusters: a few series with known fingerprints, samples with unique values, and their encoding.
+// The data of simulated clusters: series with known fingerprints, samples with unique values, and their encoding.
 import type { Digest } from '../../src/model/index.ts';
 import { ByteReader, ByteWriter } from '../../src/base/index.ts';
 
@@ -8,8 +8,19 @@ export interface Sample {
   readonly value: number;
 }
 
+export interface DataSize {
+  readonly partitionsCount: number;
+  /** At most `seriesMax`. */
+  readonly seriesCount: number;
+}
+
+/** The size unless a cluster is given another. It is so small that random faults often meet in one partition. */
 export const partitionsCount = 8;
 export const seriesCount = 24;
+
+const seriesMax = 65_536;
+
+export const keyOf = ({ series, timestampMs }: Sample): string => `${series}@${timestampMs}`;
 
 const mask64 = (1n << 64n) - 1n;
 const mask128 = (1n << 128n) - 1n;
@@ -22,15 +33,17 @@ function mix(value: bigint): bigint {
 }
 
 /** The first half (64 bits) of each series' fingerprint. */
-export const fingerprints: readonly bigint[] = Array.from({ length: seriesCount }, (_, series) =>
-  mix(BigInt(series) + 1n),
-);
+const fingerprints: bigint[] = [];
+const fingerprintOf = (series: number): bigint => (fingerprints[series] ??= mix(BigInt(series) + 1n));
 
-export const partitionOf = (series: number): number => series % partitionsCount;
+export const fingerprintSumOf = (samples: readonly Sample[]): bigint =>
+  samples.reduce((sum, { series }) => sum + fingerprintOf(series), 0n) & mask64;
+
+export const partitionOf = (series: number, count = partitionsCount): number => series % count;
 
 /** The first 32 bits of the fingerprint. A `FingerprintRange` refers to these. */
-export const rangeBitsOf = (series: number): number => rangeBits[series] ?? 0;
-const rangeBits = fingerprints.map((fingerprint) => Number(fingerprint >> 32n));
+export const rangeBitsOf = (series: number): number => (rangeBits[series] ??= Number(fingerprintOf(series) >> 32n));
+const rangeBits: number[] = [];
 
 const rotate = (value: bigint, count: bigint): bigint => ((value << count) | (value >> (64n - count))) & mask64;
 const hashes = new Map<number, bigint>();
@@ -40,10 +53,10 @@ const hashes = new Map<number, bigint>();
  * cached hashes.
  */
 export function hashOf({ series, timestampMs, value }: Sample): bigint {
-  const key = value * seriesCount + series;
+  const key = value * seriesMax + series;
   let hash = hashes.get(key);
   if (hash === undefined) {
-    const fingerprint = fingerprints[series] ?? 0n;
+    const fingerprint = fingerprintOf(series);
     const a = mix(fingerprint + BigInt(timestampMs));
     const b = mix(fingerprint + BigInt(value));
     hash = (mix(b + rotate(a, 21n)) << 64n) | mix(a ^ rotate(b, 32n));
@@ -84,5 +97,5 @@ export function decodeSamples(bytes: Uint8Array, seriesOf = (name: number): numb
   }));
 }
 
-/** Samples of the last series count as histograms, which older releases do not read. */
-export const isHistogram = ({ series }: Sample): boolean => series >= seriesCount - 2;
+/** Samples of the last two in every 24 series count as histograms, which older releases do not read. */
+export const isHistogram = ({ series }: Sample): boolean => series % seriesCount >= seriesCount - 2;

@@ -1,6 +1,18 @@
 // The content of a simulated machine's disk. It survives crashes, but not wipes.
-import type { StateName } from '../../src/cluster/index.ts';
-import type { Sample } from './data.ts';
+import { cellKey, type StateName, windowStartOf } from '../../src/cluster/index.ts';
+import type { SampleOrigin } from '../../src/model/index.ts';
+import { keyOf, partitionOf, type Sample } from './data.ts';
+
+export interface DiskBugs {
+  readonly prefersLastArrived?: boolean;
+  /** Digests are the XOR of all appended samples, including those that were appended again. */
+  readonly digestsByXor?: boolean;
+}
+
+export interface Append {
+  samples: readonly Sample[];
+  readonly origin: SampleOrigin;
+}
 
 export class ModelDisk {
   storeId: string;
@@ -30,14 +42,41 @@ export class ModelDisk {
   damagesPieces = false;
   /** How long it takes to load each durable state. */
   loadMs = 0;
+  readonly #partitionsCount: number | undefined;
 
-  constructor(storeId: string) {
+  constructor(storeId: string, partitionsCount?: number) {
     this.storeId = storeId;
+    this.#partitionsCount = partitionsCount;
+  }
+
+  partitionOf(series: number): number {
+    return partitionOf(series, this.#partitionsCount);
+  }
+
+  /** A record of the WAL has become durable. */
+  append({ samples, origin }: Append, bugs: DiskBugs): void {
+    this.position++;
+    this.add(samples, bugs);
+    if (origin !== 'written') return;
+    for (const { series, timestampMs } of samples)
+      this.logCells.add(cellKey(this.partitionOf(series), windowStartOf(timestampMs)));
+  }
+
+  /** Stores samples without the WAL. */
+  add(samples: readonly Sample[], bugs: DiskBugs): void {
+    for (const sample of samples) {
+      const key = keyOf(sample);
+      const other = this.samples.get(key);
+      if (!other || bugs.prefersLastArrived || sample.value > other.value) this.samples.set(key, sample);
+      if (!bugs.digestsByXor) continue;
+      const id = `${key}=${sample.value}`;
+      this.appends.set(id, { sample, count: (this.appends.get(id)?.count ?? 0) + 1 });
+    }
   }
 
   /** A copy like a snapshot of the file system. */
   copy(): ModelDisk {
-    const copy = new ModelDisk(this.storeId);
+    const copy = new ModelDisk(this.storeId, this.#partitionsCount);
     copy.position = this.position;
     copy.documents = this.documents;
     for (const [key, sample] of this.samples) copy.samples.set(key, sample);

@@ -8,7 +8,8 @@ import {
 } from '../../src/cluster/index.ts';
 import type { CheckedPiece, PieceExtent, StoredWindow } from '../../src/model/index.ts';
 import { crc32 } from 'node:zlib';
-import { decodeSamples, encodeSamples, partitionOf, type Sample } from './data.ts';
+import { decodeSamples, encodeSamples, type Sample } from './data.ts';
+import type { ModelDisk } from './model-disk.ts';
 
 export interface PieceBugs {
   /** A piece counts as newer than the deletes that the receiver has heard of while it travelled. */
@@ -24,7 +25,7 @@ export interface PieceBugs {
 /** What pieces need of their store. */
 export interface PieceHost {
   readonly bugs: PieceBugs;
-  readonly disk: { readonly isFull: boolean; readonly damagesPieces: boolean; readonly pieceMsMax: number };
+  readonly disk: ModelDisk;
   /** Resolves after a random time up to this. If the machine has crashed by then, it never resolves. */
   within<Result>(delayMsMax: number, result: () => Result): Promise<Result>;
   /** The samples on disk, with or without those that deletes hide. */
@@ -71,7 +72,7 @@ export class ModelPieces implements PieceStore {
       .samples(host.bugs.sendsHiddenSamples ?? false)
       .filter(
         ({ series, timestampMs }) =>
-          partitions.includes(partitionOf(series)) && timestampMs >= fromMs && timestampMs < endMs,
+          partitions.includes(host.disk.partitionOf(series)) && timestampMs >= fromMs && timestampMs < endMs,
       );
     const half = Math.ceil(samples.length / 2);
     const files =
@@ -118,7 +119,7 @@ export class ModelPieces implements PieceStore {
         host.within(host.disk.pieceMsMax, () => {
           const samples = files.flatMap((file) => this.#samplesOf(file));
           if (host.nowMs() - askedMs < promptMsMax) for (const sample of samples) host.onCopied(sample);
-          const partitions = Uint32Array.from(new Set(samples.map(({ series }) => partitionOf(series))));
+          const partitions = Uint32Array.from(new Set(samples.map(({ series }) => host.disk.partitionOf(series))));
           const piece = { directories: [], partitions, samplesCount: samples.length };
           this.#checked.set(piece, { samples, appliedIds });
           return piece;

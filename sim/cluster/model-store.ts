@@ -28,30 +28,23 @@ import {
   decodeSamples,
   digestOf,
   encodeSamples,
-  fingerprints,
+  fingerprintSumOf,
   hashOf,
   isHistogram,
-  partitionOf,
-  partitionsCount,
+  keyOf,
   rangeBitsOf,
   type Sample,
 } from './data.ts';
 import { type HorizonBugs, ModelHorizons } from './model-horizons.ts';
 import { ModelPieces, type PieceBugs, type PieceHost } from './model-pieces.ts';
 import { type BucketHost, ModelTakeover } from './model-takeover.ts';
-import type { ModelDisk } from './model-disk.ts';
+import type { Append, DiskBugs, ModelDisk } from './model-disk.ts';
 
-/** Each partition is its own group. */
-const ungrouped = Uint16Array.from({ length: partitionsCount }, (_, partition) => partition);
-
-export interface StoreBugs extends PieceBugs, HorizonBugs {
+export interface StoreBugs extends DiskBugs, PieceBugs, HorizonBugs {
   readonly acksBeforeSync?: boolean;
   readonly acksDuplicatesBeforeSync?: boolean;
   /** Samples that the store has already, written or copied, are not reported. So their cells get no marks. */
   readonly hidesDuplicates?: boolean;
-  readonly prefersLastArrived?: boolean;
-  /** Digests are the XOR of all appended samples, including those that were appended again. */
-  readonly digestsByXor?: boolean;
   /** Deletes only remove samples that the store has, even if they should also hide later ones. */
   readonly forgetsDeletes?: boolean;
   /** After a restart, settled deletes also hide the samples that were appended after them. */
@@ -68,7 +61,6 @@ export interface StoreBugs extends PieceBugs, HorizonBugs {
 /** So few that most reads take several frames. */
 const samplesPerFrame = 30;
 
-const keyOf = ({ series, timestampMs }: Sample): string => `${series}@${timestampMs}`;
 const encodeMatchers = (series: readonly number[]): Uint8Array => Uint8Array.from(series);
 
 /** The matchers of a delete of these series. */
@@ -77,11 +69,6 @@ export const matchersOf = encodeMatchers;
 /** A client's request. `samples` are those that it does not skip. */
 export interface ModelWrite extends DecodedWrite {
   readonly samples: readonly Sample[];
-}
-
-interface Pending {
-  samples: readonly Sample[];
-  readonly origin: SampleOrigin;
 }
 
 /** Longest time until a dropped partition is gone, and longest time from then until the call resolves. */
@@ -112,12 +99,14 @@ export class ModelStore implements LocalStore {
   /** Called when the protocols give up this store, because its directory was restored or copied. */
   onAbandoned: (() => void) | undefined;
   recoveredPosition = 0;
+  /** When drops have flushed the head. Drops of one moment share a flush. */
+  readonly forcedFlushesMs: number[] = [];
   readonly #world: SimWorld;
   readonly #bugs: StoreBugs;
   readonly #replayMs: number;
   readonly #isAlive: () => boolean;
   /** Appends that are not synced yet, in order. */
-  #pending: Pending[] = [];
+  #pending: Append[] = [];
   #syncDueMs = 0;
   readonly #deletes = new Map<string, DeleteRequest>();
   /** Deletes that are being settled. Appends of samples that they match wait. */
@@ -131,7 +120,8 @@ export class ModelStore implements LocalStore {
   readonly #arrivedMs = new Map<string, number>();
   /** Changes with every start, because references then get new meanings. */
   readonly dictionary: number;
-  #groupOf: Uint16Array = ungrouped;
+  /** Until it is set, each partition is its own group. */
+  #groupOf: Uint16Array | undefined;
   readonly #seriesOfRef: number[] = [];
   readonly #refs = new Map<number, number>();
 
@@ -223,7 +213,7 @@ export class ModelStore implements LocalStore {
       samplesCount: samples.length,
       dictionary: this.dictionary,
       seriesRefs: Uint32Array.from(samples, ({ series }) => this.#refOf(series)),
-      fingerprintSum: samples.reduce((sum, { series }) => sum + (fingerprints[series] ?? 0n), 0n) & ((1n << 64n) - 1n),
+      fingerprintSum: fingerprintSumOf(samples),
       bytes: encodeSamples(samples, (series) => this.#refOf(series)),
     };
   }
@@ -253,7 +243,8 @@ export class ModelStore implements LocalStore {
     const inTime = all.filter((sample) => sample.timestampMs >= fromMs && !this.horizons.isRefused(sample));
     const samples = inTime.filter((sample) => takesCompanions || !isHistogram(sample));
     const groupOf = this.#groupOf;
-    const group = ({ series }: Sample): number => groupOf[partitionOf(series)] ?? 0;
+    const group = ({ series }: Sample): number =>
+      groupOf?.[this.disk.partitionOf(series)] ?? this.disk.partitionOf(series);
     const within = (groups: ReadonlySet<number>): Sample[] => samples.filter((sample) => groups.has(group(sample)));
     return {
       samples,
@@ -269,8 +260,7 @@ export class ModelStore implements LocalStore {
 
   async append(received: ReceivedSamples, origin: SampleOrigin): Promise<Float64Array> {
     const samples = decodeSamples(received.bytes, (ref) => this.#seriesOfRef[received.ownRefs[ref] ?? -1] ?? -1);
-    const sum = samples.reduce((total, { series }) => total + (fingerprints[series] ?? 0n), 0n) & ((1n << 64n) - 1n);
-    if (sum !== received.fingerprintSum && !this.#bugs.ignoresDictionaries) {
+    if (fingerprintSumOf(samples) !== received.fingerprintSum && !this.#bugs.ignoresDictionaries) {
       throw new TimbalaError('PEER_DICTIONARY', 'the payload names other series than its sum says');
     }
     if (this.disk.isOfOlderRelease && samples.some(isHistogram)) {
@@ -301,9 +291,11 @@ export class ModelStore implements LocalStore {
       this.#pending.some((pending) => pending.samples.some((other) => other.value === sample.value));
     const reported = this.#bugs.hidesDuplicates ? arrived.filter((sample) => !isThere(sample)) : arrived;
     const cells = Float64Array.from(
-      new Set(reported.map(({ series, timestampMs }) => cellKey(partitionOf(series), windowStartOf(timestampMs)))),
+      new Set(
+        reported.map(({ series, timestampMs }) => cellKey(this.disk.partitionOf(series), windowStartOf(timestampMs))),
+      ),
     );
-    const isDuplicate = samples.every(isThere);
+    const isEarly = this.#bugs.acksBeforeSync || (this.#bugs.acksDuplicatesBeforeSync && samples.every(isThere));
     const pending = { samples, origin };
     this.#pending.push(pending);
     // Appends are synced one after another.
@@ -313,27 +305,26 @@ export class ModelStore implements LocalStore {
       this.#sync(pending);
       return cells;
     });
-    const isEarly = this.#bugs.acksBeforeSync || (this.#bugs.acksDuplicatesBeforeSync && isDuplicate);
     return isEarly ? Promise.resolve(cells) : synced;
   }
 
-  #sync(pending: Pending): void {
+  #sync(pending: Append): void {
     this.#pending = this.#pending.filter((other) => other !== pending);
     for (const sample of pending.samples) this.#arrivedMs.set(keyOf(sample), this.#world.nowMs);
-    storeSynced(this.disk, pending, this.#bugs);
+    this.disk.append(pending, this.#bugs);
   }
 
   #addPiece(arrived: readonly Sample[], appliedIds: ReadonlySet<string> | undefined): void {
     const later = appliedIds ? [...this.#deletes.keys()].filter((id) => !appliedIds.has(id)) : [];
     const samples = arrived.filter((sample) => !this.#isDeleted(sample, later));
     for (const sample of samples) this.#arrivedMs.set(keyOf(sample), this.#world.nowMs);
-    storeSamples(this.disk, { samples, origin: 'copied' }, this.#bugs);
+    this.disk.add(samples, this.#bugs);
   }
 
   /** The machine loses power. Each append that was not synced survives or is lost. */
   crash(isUnsyncedLost: boolean): void {
     for (const pending of this.#pending) {
-      if (!isUnsyncedLost && this.#world.random.below(3) === 0) storeSynced(this.disk, pending, this.#bugs);
+      if (!isUnsyncedLost && this.#world.random.below(3) === 0) this.disk.append(pending, this.#bugs);
     }
     this.#pending = [];
   }
@@ -389,7 +380,7 @@ export class ModelStore implements LocalStore {
     const isVisible = this.#visibility();
     return [...this.disk.samples.values()].filter(
       (sample) =>
-        partitions.includes(partitionOf(sample.series)) &&
+        partitions.includes(this.disk.partitionOf(sample.series)) &&
         sample.timestampMs >= startMs &&
         sample.timestampMs < endMs &&
         rangeBitsOf(sample.series) >= range.first &&
@@ -400,7 +391,7 @@ export class ModelStore implements LocalStore {
 
   digests(extent: Extent): Promise<WindowDigest[][]> {
     return this.#after(this.#delayMs(), () => {
-      const byPartition = Map.groupBy(this.#synced(extent), ({ series }) => partitionOf(series));
+      const byPartition = Map.groupBy(this.#synced(extent), ({ series }) => this.disk.partitionOf(series));
       return Array.from(extent.partitions, (partition) => {
         const samples = byPartition.get(partition) ?? [];
         const windows = Map.groupBy(samples, ({ timestampMs }) => windowStartOf(timestampMs));
@@ -418,8 +409,9 @@ export class ModelStore implements LocalStore {
       const held = [...this.disk.samples.values()].filter(
         ({ timestampMs }) => timestampMs >= startMs && timestampMs < endMs,
       );
+      const byPartition = Map.groupBy(held, ({ series }) => this.disk.partitionOf(series));
       return Array.from(partitions, (partition) => {
-        const samples = held.filter((sample) => partitionOf(sample.series) === partition && isVisible(sample));
+        const samples = byPartition.get(partition)?.filter(isVisible) ?? [];
         return this.#bugs.digestsByXor ? this.#xorDigest(samples) : digestOf(samples);
       });
     });
@@ -444,14 +436,16 @@ export class ModelStore implements LocalStore {
   }
 
   async heldPartitions(): Promise<Uint32Array> {
-    return Uint32Array.from(new Set([...this.disk.samples.values()].map(({ series }) => partitionOf(series))));
+    return Uint32Array.from(
+      new Set([...this.disk.samples.values()].map(({ series }) => this.disk.partitionOf(series))),
+    );
   }
 
   async *read(_selection: ReadSelection, segments: readonly ReadSegment[]): AsyncGenerator<Uint8Array> {
     const asked = await this.#after(this.#delayMs(), () => {
       const isAsked = ({ series, timestampMs }: Sample): boolean =>
         segments.some(({ fromMs, toMs, partitions }) => {
-          const partition = partitionOf(series);
+          const partition = this.disk.partitionOf(series);
           const bit = (partitions[partition >> 3] ?? 0) & (1 << (partition & 7));
           return bit !== 0 && timestampMs >= fromMs && timestampMs <= toMs;
         });
@@ -469,8 +463,9 @@ export class ModelStore implements LocalStore {
 
   /** Takes as long as the flush that a drop needs. Samples that arrive before the flush ends are dropped too. */
   async dropPartition(partition: number): Promise<void> {
+    if (this.forcedFlushesMs.at(-1) !== this.#world.nowMs) this.forcedFlushesMs.push(this.#world.nowMs);
     await this.#after(this.#world.random.below(dropMsMax), () => {
-      this.#forget(({ series }) => partitionOf(series) === partition);
+      this.#forget(({ series }) => this.disk.partitionOf(series) === partition);
     });
     await this.#after(this.#world.random.below(dropMsMax), () => {});
   }
@@ -563,25 +558,5 @@ export class ModelStore implements LocalStore {
 
   loadState(name: StateName): Promise<Uint8Array | undefined> {
     return this.#after(this.disk.loadMs, () => this.disk.states.get(name));
-  }
-}
-
-function storeSynced(disk: ModelDisk, pending: Pending, bugs: StoreBugs): void {
-  disk.position++;
-  storeSamples(disk, pending, bugs);
-}
-
-function storeSamples(disk: ModelDisk, { samples, origin }: Pending, bugs: StoreBugs): void {
-  for (const sample of samples) {
-    const key = keyOf(sample);
-    const other = disk.samples.get(key);
-    if (!other || bugs.prefersLastArrived || sample.value > other.value) disk.samples.set(key, sample);
-    if (origin === 'written') disk.logCells.add(cellKey(partitionOf(sample.series), windowStartOf(sample.timestampMs)));
-    if (bugs.digestsByXor) {
-      const id = `${key}=${sample.value}`;
-      const append = disk.appends.get(id) ?? { sample, count: 0 };
-      append.count++;
-      disk.appends.set(id, append);
-    }
   }
 }

@@ -1,7 +1,7 @@
 // The takeover of the model of storage. The bucket has, for each store, the samples that it had when it last moved them. A window that is
 // taken over is copied to the disk. It keeps the contract of `TakeoverStore`.
 import type { DigestOfPartition, LeftWindow, TakeoverStore } from '../../src/model/index.ts';
-import { digestOf, partitionOf, type Sample } from './data.ts';
+import { digestOf, type Sample } from './data.ts';
 import { type PieceHost, pieceWindowMs } from './model-pieces.ts';
 
 /** By the id of a store. */
@@ -73,10 +73,12 @@ export class ModelTakeover implements TakeoverStore {
   }
 
   #digestsOf(shown: readonly Sample[]): DigestOfPartition[] {
-    const partitions = [...new Set(this.#fetched.map(({ series }) => partitionOf(series)))].sort((a, b) => a - b);
+    const partitions = [...new Set(this.#fetched.map(({ series }) => this.#host.disk.partitionOf(series)))].sort(
+      (a, b) => a - b,
+    );
     return partitions.map((partition) => ({
       partition,
-      ...digestOf(shown.filter(({ series }) => partitionOf(series) === partition)),
+      ...digestOf(shown.filter(({ series }) => this.#host.disk.partitionOf(series) === partition)),
     }));
   }
 
@@ -85,7 +87,9 @@ export class ModelTakeover implements TakeoverStore {
       const own = this.#host.samples(false);
       const isKnown = ({ series, timestampMs, value }: Sample): boolean =>
         own.some((other) => other.series === series && other.timestampMs === timestampMs && other.value >= value);
-      return this.#undeleted.some((sample) => partitions.includes(partitionOf(sample.series)) && !isKnown(sample));
+      return this.#undeleted.some(
+        (sample) => partitions.includes(this.#host.disk.partitionOf(sample.series)) && !isKnown(sample),
+      );
     });
   }
 

@@ -20,7 +20,7 @@ import { SimRandom } from '../random.ts';
 import { silentLog } from '../silent-log.ts';
 import type { SimWorld } from '../world.ts';
 import type { Attempt } from './checker.ts';
-import { partitionsCount } from './data.ts';
+import type { DataSize } from './data.ts';
 import type { ClusterLinks } from './framed-links.ts';
 import { entriesOf, simRestMs } from './horizon-checker.ts';
 import type { Endpoint } from './links.ts';
@@ -30,6 +30,7 @@ import type { ModelBucket } from './model-takeover.ts';
 
 /** Replaces parts of a cluster, in most cases by a bug. */
 export interface Plant {
+  readonly size?: DataSize;
   readonly decisions?: Partial<Decisions>;
   readonly store?: StoreBugs;
   readonly timing?: Partial<ClusterTiming>;
@@ -37,7 +38,7 @@ export interface Plant {
   /** Creates another network than that of links.ts. */
   readonly network?: (world: SimWorld) => ClusterLinks;
   /** Wraps the connections of each node. */
-  readonly links?: (links: PeerLinks) => PeerLinks;
+  readonly links?: (links: PeerLinks, process: Process) => PeerLinks;
   /** Members always tell only the formats of the first release. */
   readonly hasOldMember?: boolean;
   /** Stores move their samples to a bucket, and those that replace them take these over. */
@@ -102,6 +103,7 @@ export interface Surroundings {
   readonly world: SimWorld;
   readonly network: ClusterLinks;
   readonly plant: Plant;
+  readonly size: DataSize;
   readonly bucket: ModelBucket | undefined;
 }
 
@@ -131,7 +133,7 @@ export class Process {
   readonly onCrash: (() => void)[] = [];
   readonly #world: SimWorld;
 
-  constructor({ world, network, plant, bucket }: Surroundings, launch: Launch) {
+  constructor({ world, network, plant, size, bucket }: Surroundings, launch: Launch) {
     const {
       name,
       address,
@@ -155,7 +157,7 @@ export class Process {
     });
     this.endpoint = { name: address, store, handler: undefined, isAlive: true };
     const connected = network.connect(this.endpoint);
-    const links = plant.links?.(connected) ?? connected;
+    const links = plant.links?.(connected, this) ?? connected;
     links.onRequest = async () => {
       throw new TimbalaError('PEER_STARTING', `${name} replays its WAL`);
     };
@@ -164,6 +166,7 @@ export class Process {
       monotonicMs: () => world.nowMs,
       setTimer: (delayMs, callback) => world.schedule(delayMs, () => this.endpoint.isAlive && callback()),
     };
+    const { partitionsCount } = size;
     const options = { name, address, zone: '', weight: 1000, peers, retention, partitionsCount, place };
     const planted = {
       decisions: { ...decisions, ...plant.decisions },

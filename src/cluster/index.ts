@@ -40,7 +40,7 @@ export {
 } from './read/index.ts';
 export { ClusterState, type Member, type MemberState } from './cluster-state/index.ts';
 export { type ClusterStatus, whyAlone } from './status.ts';
-export { type ClusterTiming } from './timing.ts';
+export { type ClusterTiming, defaultClusterTiming } from './timing.ts';
 export type { Place } from './topology.ts';
 export type { MemberForBackups } from './backups.ts';
 export type { MemberForLimits } from './active-series.ts';

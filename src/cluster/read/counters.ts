@@ -4,6 +4,8 @@ export interface ReadCounters {
   plans: number;
   /** Those of them that rested on recalled marks. */
   early: number;
+  /** Partitions whose sources were worked out, and not remembered. */
+  plannedPartitions: number;
   /** Nodes read, over all plans. */
   sources: number;
   warned: number;
@@ -25,6 +27,7 @@ export function noReads(): ReadCounters {
   return {
     plans: 0,
     early: 0,
+    plannedPartitions: 0,
     sources: 0,
     warned: 0,
     frames: 0,

@@ -31,6 +31,7 @@ export interface PlanInput {
   readonly unsparable: ReadonlySet<NodeName>;
   /** Nodes that failed recently during a read. They are read only if the others do not suffice. */
   readonly suspects: ReadonlySet<NodeName>;
+  readonly counters?: { plannedPartitions: number };
 }
 
 export interface ReadPlan {
@@ -237,6 +238,7 @@ export class SegmentMemory<T> {
     const found = this.#known.find((entry) => isSame(entry.key));
     if (found) return found.plan;
     const plan = this.#workOut(input, tellers);
+    if (input.counters) input.counters.plannedPartitions += input.partitionsCount;
     this.#known.unshift({ key, plan });
     this.#known.length = Math.min(this.#known.length, plansRemembered);
     return plan;

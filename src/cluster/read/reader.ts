@@ -248,6 +248,7 @@ export class ClusterReader {
       token: (member) => topology.token(member),
       rank: (member) => (member === name ? 0 : 1),
       maySpare,
+      counters: this.counters,
       suspects: this.#suspects(),
       unsparable: new Set(clusterState.members.filter(({ alone }) => alone > 0).map((member) => member.name)),
     });

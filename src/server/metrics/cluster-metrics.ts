@@ -40,6 +40,8 @@ const readHelps: Helps<ClusterCounters['read']> = {
   notShared: 'Reads in which other nodes could not aggregate, because the repair backlog was too large.',
   plans: 'Plans of cluster reads. A read may need several.',
   early: 'Read plans that saved a round trip, because the repair backlog had not changed for a while.',
+  plannedPartitions:
+    'Partitions for which reads worked out which nodes to ask, because their repair backlog or the members had changed.',
   sources: 'Nodes that cluster reads have read from.',
   warned: 'Read plans with too few members for a complete result. The response has a warning.',
   frames: 'Frames received from other nodes.',
