@@ -38,6 +38,8 @@ interface KnownOwners {
   readonly ofPartition: (Owners | undefined)[];
   readonly byNumbers: Map<number, Owners>;
   readonly sets: Map<string, OwnerSet>;
+  /** By partition. Each late write needs those of all its groups. */
+  readonly orders: Map<number, readonly NodeName[]>;
 }
 
 export class Topology {
@@ -58,7 +60,7 @@ export class Topology {
     for (const { name, store } of clusterState.entries) this.#tokens.set(name, ownerToken(name, store));
     this.#known = previous?.hasOwnersOf(this)
       ? previous.#known
-      : { ofPartition: [], byNumbers: new Map(), sets: new Map() };
+      : { ofPartition: [], byNumbers: new Map(), sets: new Map(), orders: new Map() };
   }
 
   /** Whether every partition has the same stores as owners in both. */
@@ -144,6 +146,9 @@ export class Topology {
 
   /** All active members, in the order in which they are asked. */
   order(partition: number): readonly NodeName[] {
-    return this.placement.order(partition).map(({ name }) => name);
+    const { orders } = this.#known;
+    const order = orders.get(partition) ?? this.placement.order(partition).map(({ name }) => name);
+    orders.set(partition, order);
+    return order;
   }
 }
