@@ -2,7 +2,7 @@
 // answer to the queries at the end. With the planted bug for which a case was made (mutants.ts), an answer is wrong.
 import { hourMs, minuteMs, secondMs, windowMs } from '../../src/base/index.ts';
 import type { PeerLinks } from '../../src/cluster/index.ts';
-import { partitionsCount } from './data.ts';
+import { partitionOf, partitionsCount } from './data.ts';
 import { type Case, lastWindow, series, Stage } from './stage.ts';
 
 /** A client sends a sample again while two owners have it only in memory. Both lose power before it is on disk. */
@@ -183,7 +183,7 @@ export const lostStoreHeardWhileReplaying: Case = async (seed, plant) => {
   cluster.replaysFirst = false;
   const [a, b, c, holder] = [stage.owner(0), stage.owner(1), stage.owner(2), stage.other()];
   // This saves the marks. The mark of the sample below is only in the WAL.
-  cluster.machines.get(a)?.process?.store.flush();
+  stage.flush(a);
   stage.split(a, holder);
   stage.write(a, cluster.newSample(series));
   await stage.pass(4 * secondMs);
@@ -220,7 +220,7 @@ export const restartedTwice: Case = async (seed, plant) => {
   stage.write(a, cluster.newSample(series));
   await stage.pass(4 * secondMs);
   // Without saved marks, a node marks everything that it has at its next start.
-  for (const name of [a, b]) cluster.machines.get(name)?.process?.store.flush();
+  for (const name of [a, b]) stage.flush(name);
   stage.split(c);
   stage.write(a, cluster.newSample(series));
   await stage.pass(2 * secondMs);
@@ -244,7 +244,7 @@ export const heardWhileLoading: Case = async (seed, plant) => {
   stage.split(c);
   stage.write(a, cluster.newSample(series));
   await stage.pass(2 * secondMs);
-  cluster.machines.get(b)?.process?.store.flush();
+  stage.flush(b);
   cluster.crash(b);
   const disks = { a: cluster.machines.get(a)?.disk, b: cluster.machines.get(b)?.disk };
   if (disks.b) disks.b.loadMs = 3 * secondMs;
@@ -273,13 +273,34 @@ export const writtenWhileDropping: Case = async (seed, plant) => {
   };
   await writeWithoutOthers(3);
   cluster.network.heal();
-  const { dropper } = stage.node(holder);
-  await cluster.world.runSettledUntil(() => dropper.underWayCount > 0, minuteMs);
+  const { state } = stage.node(holder);
+  await cluster.world.runSettledUntil(() => state.held.size === 0, minuteMs);
+  stage.flush(holder);
+  await cluster.world.runSettledUntil(() => state.isDropping(partitionOf(series)), minuteMs);
   await writeWithoutOthers(4);
+  stage.flush(holder);
   await stage.pass(6 * secondMs);
   cluster.network.heal();
   cluster.crash(a);
   await stage.read(b);
+  return stage.end();
+};
+
+/** A fallback replica becomes an owner while it still has hints that it has delivered. They are all that the partition has. */
+export const ownedAfterHints: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 4);
+  const { cluster } = stage;
+  const [a, b, c, holder] = [stage.owner(0), stage.owner(1), stage.owner(2), stage.other()];
+  stage.split(b, c);
+  stage.write(a, { ...cluster.newSample(series), timestampMs: cluster.nowMs - 3 * windowMs });
+  await stage.pass(secondMs);
+  cluster.network.heal();
+  await stage.readAtRest();
+  await stage.finish(stage.node(c).decommission());
+  await stage.readAtRest();
+  stage.flush(holder);
+  await stage.pass(10 * secondMs);
+  await stage.read(holder);
   return stage.end();
 };
 

@@ -18,6 +18,9 @@ export class ModelDisk {
   storeId: string;
   /** How many appends have ever been synced. */
   position = 0;
+  /** The position at the last flush, and the keys of the samples that were appended since. */
+  flushedPosition = 0;
+  readonly head = new Set<string>();
   readonly samples = new Map<string, Sample>();
   /** Cells of samples from clients in WAL files that still exist. */
   readonly logCells = new Set<number>();
@@ -57,6 +60,7 @@ export class ModelDisk {
   append({ samples, origin }: Append, bugs: DiskBugs): void {
     this.position++;
     this.add(samples, bugs);
+    for (const sample of samples) this.head.add(keyOf(sample));
     if (origin !== 'written') return;
     for (const { series, timestampMs } of samples)
       this.logCells.add(cellKey(this.partitionOf(series), windowStartOf(timestampMs)));
@@ -74,10 +78,19 @@ export class ModelDisk {
     }
   }
 
+  /** Writes the head to parts, and deletes the WAL. */
+  flush(): void {
+    this.flushedPosition = this.position;
+    this.head.clear();
+    this.logCells.clear();
+  }
+
   /** A copy like a snapshot of the file system. */
   copy(): ModelDisk {
     const copy = new ModelDisk(this.storeId, this.#partitionsCount);
     copy.position = this.position;
+    copy.flushedPosition = this.flushedPosition;
+    for (const key of this.head) copy.head.add(key);
     copy.documents = this.documents;
     for (const [key, sample] of this.samples) copy.samples.set(key, sample);
     for (const cell of this.logCells) copy.logCells.add(cell);

@@ -2,6 +2,7 @@
 // It keeps the contract of `LocalStore`, but has no parts and no kernels. `StoreBugs` plants bugs of storage.
 import {
   type Digest,
+  type DropReach,
   type Extent,
   type PastRetention,
   type ReadSegment,
@@ -228,6 +229,10 @@ export class ModelStore implements LocalStore {
     return this.disk.position;
   }
 
+  get flushedPosition(): number {
+    return this.disk.flushedPosition;
+  }
+
   async abandon(): Promise<void> {
     this.onAbandoned?.();
   }
@@ -343,7 +348,7 @@ export class ModelStore implements LocalStore {
   flush(): void {
     if (!this.#onLogCut || !this.isReady) return;
     this.disk.states.set('marks', this.#onLogCut());
-    this.disk.logCells.clear();
+    this.disk.flush();
     this.#forget((sample) => this.horizons.isMergedAway(sample));
     const { byTimeMs } = this.#told.at(-1)?.past ?? { byTimeMs: Number.NEGATIVE_INFINITY };
     if (this.#bugs.cutsAtToldRetention) this.#forget(({ timestampMs }) => timestampMs < byTimeMs);
@@ -461,11 +466,13 @@ export class ModelStore implements LocalStore {
 
   // Removal and durable state
 
-  /** Takes as long as the flush that a drop needs. Samples that arrive before the flush ends are dropped too. */
-  async dropPartition(partition: number): Promise<void> {
-    if (this.forcedFlushesMs.at(-1) !== this.#world.nowMs) this.forcedFlushesMs.push(this.#world.nowMs);
+  /** Takes as long as a flush that comes before it. Samples that arrive until then may be dropped too. */
+  async dropPartition(partition: number, reach: DropReach = 'all'): Promise<void> {
+    if (reach === 'all' && this.forcedFlushesMs.at(-1) !== this.#world.nowMs)
+      this.forcedFlushesMs.push(this.#world.nowMs);
     await this.#after(this.#world.random.below(dropMsMax), () => {
-      this.#forget(({ series }) => this.disk.partitionOf(series) === partition);
+      const isInReach = (sample: Sample): boolean => reach === 'all' || !this.disk.head.has(keyOf(sample));
+      this.#forget((sample) => this.disk.partitionOf(sample.series) === partition && isInReach(sample));
     });
     await this.#after(this.#world.random.below(dropMsMax), () => {});
   }

@@ -9,6 +9,7 @@ import {
   deletedWhileSent,
   joinedAcrossSplit,
   leftWithOneOwner,
+  ownedAfterHints,
   raisedThenFlushed,
   removedThenWrites,
   repairedDuringRead,
@@ -81,6 +82,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'a duplicate acked before sync': { case: retriedThenPowerLost, store: { acksDuplicatesBeforeSync: true } },
   'log cut before its marks are saved': { case: restartedTwice, firstSeed: 52, store: { cutsUnasked: true } },
   'a dropped hint': { firstSeed: 7, decisions: { mayDrop: () => true } },
+  'delivered hints dropped by their new owner': { case: ownedAfterHints, decisions: { adoptsHints: () => false } },
   'a wrong merge order': { firstSeed: 6, store: { prefersLastArrived: true } },
   'an XOR digest': { case: retriedWhileAway, store: { digestsByXor: true } },
   'owners that agree while empty': {

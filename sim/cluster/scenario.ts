@@ -374,7 +374,19 @@ class Scenario implements Site {
       if (why !== undefined) checker.fail(why.startsWith('owners') ? 'unequal' : 'not-healed', world.nowMs, why);
     }
     if (changesEntries) await demandInForce(cluster);
+    await this.#demandHintsGone();
     for (const node of cluster.actives) await this.#readWhole(node);
+  }
+
+  /** Delivered hints stay until the next flush, and no longer. */
+  async #demandHintsGone(): Promise<void> {
+    const cluster = this.#cluster;
+    const { world, checker } = cluster;
+    for (const { process } of cluster.machines.values()) process?.store.flush();
+    for (let second = 0; second < 20 && cluster.keepingForeign().length > 0; second++)
+      await world.runSettledUntil(() => false, secondMs);
+    for (const name of cluster.keepingForeign())
+      checker.fail('not-healed', world.nowMs, `${name} keeps samples of others`);
   }
 
   async #readWhole(node: ClusterNode): Promise<void> {

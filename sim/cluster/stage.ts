@@ -67,6 +67,10 @@ export class Stage {
     this.cluster.write([sample], 0, this.node(at));
   }
 
+  flush(at: NodeName): void {
+    this.cluster.machines.get(at)?.process?.store.flush();
+  }
+
   async read(at: NodeName): Promise<void> {
     await this.finish(this.cluster.readAt(this.node(at), false));
   }

@@ -6,6 +6,7 @@ import { partitionsCount, windowMs } from '../base/index.ts';
 import {
   type CheckedPiece,
   type Digest,
+  type DropReach,
   type Extent,
   type FingerprintRange,
   type PastRetention,
@@ -171,6 +172,8 @@ export interface LocalStore {
   readonly position: number;
   /** The same position at the end of the replay: what the directory had when this process began. */
   readonly recoveredPosition: number;
+  /** The samples of all records up to this position are in parts. */
+  readonly flushedPosition: number;
   /** Start of the oldest window for which the node's limit in bytes has room; undefined or −∞ if everything fits. */
   readonly sizeFloorMs?: number;
   /** Latest time at which senders have stored samples, as far as the store knows; undefined if it does not. */
@@ -220,9 +223,9 @@ export interface LocalStore {
   heldPartitions(): Promise<Uint32Array>;
   /**
    * Hides the samples of a partition at some time between the call and its end, and frees the space later. Samples that arrive
-   * in between may go too; those that arrive afterwards stay.
+   * in between may go too; those that arrive afterwards stay. The default reach is `all`.
    */
-  dropPartition(partition: number): Promise<void>;
+  dropPartition(partition: number, reach?: DropReach): Promise<void>;
   /**
    * Samples before these times are no longer needed. They are kept for another day, and recently written ones for at least an
    * hour, so that a longer retention may be announced late. Nothing is hidden. The last call counts. `deletes` are all that are

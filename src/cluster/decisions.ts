@@ -98,6 +98,11 @@ export const decisions = {
     return !isMarked;
   },
 
+  /** Whether hints of a partition stay when the owners change. An owner may confirm them as its copy, so it must not drop them. */
+  adoptsHints(isOwner: boolean): boolean {
+    return isOwner;
+  },
+
   /** Whether to ignore the samples of a partition: a drop removes them, with everything that arrives before it ends. */
   countsForNothing(isDropping: boolean): boolean {
     return isDropping;

@@ -15,6 +15,7 @@ import {
 } from './contracts.ts';
 import { type Decisions, type OwnerToken, ownerToken } from './decisions.ts';
 import { diskFailureCode } from './disk-failure.ts';
+import { KeptHints } from './kept-hints.ts';
 import { type Life, SeenLives } from './lives.ts';
 import { MarksTable } from './marks/index.ts';
 import { PartitionSet } from './partition-set.ts';
@@ -52,8 +53,9 @@ export class NodeState {
   readonly decisions: Decisions;
   readonly epoch: number;
   readonly marks = new MarksTable();
-  /** Partitions of which this node may have samples. */
+  /** Partitions of which this node may have samples, other than delivered hints. */
   readonly held = new PartitionSet();
+  readonly hints = new KeptHints(this.held);
   readonly notice: string | undefined;
   readonly clocks: Clocks;
   /** Members whose cluster state this version can't read. Nothing is exchanged with them. */
@@ -130,6 +132,11 @@ export class NodeState {
   /** The WAL is replayed: makes its marks, and lets other nodes know its position. */
   async finishReplay(): Promise<void> {
     this.noteWritten(await this.store.ready());
+    // A partition that is being handed over is marked as a whole.
+    for (const partition of this.foreignPartitions()) {
+      const isWhole = this.marks.get({ partition, windowStartMs: undefined }) !== undefined;
+      if (!isWhole && this.marks.hasCells(partition)) this.hints.received(partition);
+    }
     // Not earlier: the store waits for this before it deletes WAL files, and would otherwise save marks without those of the
     // files.
     this.store.onLogCut = () => this.marks.encode(this.#topology.hash);
@@ -216,7 +223,7 @@ export class NodeState {
     return this.#owned.size;
   }
 
-  /** Partitions of which this node has samples without owning them, ascending. */
+  /** Partitions that this node holds without owning them, ascending. */
   foreignPartitions(): number[] {
     return this.held.without(this.#owned);
   }
@@ -232,18 +239,21 @@ export class NodeState {
 
   /** Marks the cells of synced samples that a client wrote. Must be called before the write is acknowledged. */
   noteWritten(cells: ArrayLike<CellKey>): void {
-    this.held.addCells(cells);
+    this.held.addCells(cells, (partition) => {
+      if (!this.isOwner(partition)) this.hints.received(partition);
+    });
     this.marks.markWritten(cells, { startMs: windowStartOf(this.clock.nowMs()), owned: this.#owned });
   }
 
   noteCopied(cells: ArrayLike<CellKey>): void {
-    this.held.addCells(cells);
+    this.held.addCells(cells, (partition) => this.hints.forget(partition));
     this.copiesCount++;
   }
 
   /** From now on the samples of the partition are ignored, and reads that were planned before are refused. */
   beginDrop(partition: number): void {
     this.held.delete(partition);
+    this.hints.forget(partition);
     this.#dropping.add(partition);
     this.#droppedAt.set(partition, ++this.dropsCount);
   }
@@ -412,7 +422,10 @@ export class NodeState {
     this.#isWaitingForOthers &&= next.entries.every(({ name, state }) => name === this.name || state === 'joining');
     this.#topology = after;
     const hasOtherOwners = !after.hasOwnersOf(before);
-    if (hasOtherOwners) this.#owned = this.#findOwned();
+    if (hasOtherOwners) {
+      this.#owned = this.#findOwned();
+      this.hints.adopt((partition) => this.decisions.adoptsHints(this.isOwner(partition)));
+    }
     this.#onClusterState(next);
     // Appends up to now belong to the old cluster state; later ones know of the deletes.
     const hasOtherDeletes = next.deletesHash !== clusterState.deletesHash || !clusterState.settlesDeletes;

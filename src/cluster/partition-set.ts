@@ -42,14 +42,17 @@ export class PartitionSet {
     if (this.#has[partition] !== 1) this.#insert(partition);
   }
 
-  addCells(cells: ArrayLike<CellKey>): void {
+  /** `onNew` is called for each partition that was not in the set. */
+  addCells(cells: ArrayLike<CellKey>, onNew: (partition: number) => void): void {
     const { length } = cells;
     const mask = partitionsCount - 1;
-    // Written out, because V8 does not inline `add` here. If the array grows meanwhile, `add` looks into the new one.
+    // Written out, because V8 does not inline `has` here. If the array grows meanwhile, `has` looks into the new one.
     const has = this.#has;
     for (let i = 0; i < length; i++) {
       const partition = (cells[i] as CellKey) & mask;
-      if (has[partition] !== 1) this.add(partition);
+      if (has[partition] === 1 || this.has(partition)) continue;
+      this.#insert(partition);
+      onNew(partition);
     }
   }
 

@@ -60,7 +60,7 @@ export interface ClusterStatus {
   readonly fill?: FillStatus | undefined;
   /** Current limit for repair and rebalancing; lower while nodes are busy. */
   readonly copyBytesPerSecondMax: number;
-  /** Partitions that this node owns, that it has samples of, and that it has samples of without owning them. */
+  /** Partitions that this node owns, that it has samples of, and that it has yet to hand over. Delivered hints do not count. */
   readonly partitions: { readonly owned: number; readonly held: number; readonly foreign: number };
   /** For each owner, how many marks of this node wait for its confirmation. */
   readonly waitingFor: readonly { readonly name: NodeName; readonly marksCount: number }[];

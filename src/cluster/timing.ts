@@ -51,7 +51,7 @@ export const defaultClusterTiming = {
   pieceChunkBytes: 512 * kib,
   /** How often the node looks for partitions and windows to drop. */
   dropIntervalMs: 5 * secondMs,
-  /** Each drop flushes the head. So while a node hands over partitions, it collects the finished ones for up to this long. */
+  /** A drop after a handover flushes the head. So while a node hands over partitions, it collects the finished ones for up to this long. */
   dropDelayMsMax: 10 * minuteMs,
   /** Period in which the totals of every owned partition are compared once, with or without marks. */
   auditPeriodMs: dayMs,

@@ -6,6 +6,9 @@
  */
 export type SampleOrigin = 'written' | 'scraped' | 'copied';
 
+/** What a drop of partitions removes. `all` flushes the head for it; `parts` leaves the samples in the head alone. */
+export type DropReach = 'all' | 'parts';
+
 /** A closed range of the 32 bits that follow the partition in a fingerprint: bytes 2 to 5, big-endian. */
 export interface FingerprintRange {
   readonly first: number;

@@ -1,6 +1,7 @@
 export { companionOf, isCompanion, kindOf, standsForBodies, type ValueKind, valueKindLabel } from './companions.ts';
 export type {
   Digest,
+  DropReach,
   Extent,
   FingerprintRange,
   PastRetention,

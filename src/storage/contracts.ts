@@ -163,6 +163,8 @@ export interface StoreReach {
   readonly storedUntilMs: number | undefined;
   /** Samples before this time have been removed, or may be removed at any moment. */
   readonly removableMs: number;
+  /** The samples of all WAL records up to this position are in parts. */
+  readonly flushedPosition: number;
   readonly unreadable: readonly DamagedPart[];
   /** Where the store has samples that a flush could not write. Digests and copies lack them. The window is half-open. */
   readonly unflushed: readonly {

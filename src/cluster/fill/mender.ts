@@ -96,7 +96,9 @@ export class Mender {
   ): Promise<readonly number[]> {
     const { state } = this.#context;
     // A store that cannot read an index takes every partition for one that it holds.
-    const foreign = parts.some(({ cause }) => cause === 'damaged') ? [] : state.foreignPartitions();
+    const foreign = parts.some(({ cause }) => cause === 'damaged')
+      ? []
+      : [...state.foreignPartitions(), ...state.hints.deliveredUntil(Number.POSITIVE_INFINITY)];
     const all = [...state.ownedPartitions(), ...foreign].sort((a, b) => a - b);
     const wanted = left ?? all;
     const isConfirmed = !left && !all.some((partition) => state.marks.isMarkedBefore(partition, window.endMs));

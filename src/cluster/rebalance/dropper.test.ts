@@ -1,7 +1,7 @@
 // The dropper removes only what no node may still need.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { partitionsCount, type Sample } from '../../../sim/cluster/data.ts';
+import { encodeSamples, partitionsCount, type Sample } from '../../../sim/cluster/data.ts';
 import { matchersOf } from '../../../sim/cluster/model-store.ts';
 import { dayMs, hourMs, minuteMs, secondMs, TimbalaError, windowMs } from '../../base/index.ts';
 import { windowStartOf } from '../contracts.ts';
@@ -56,6 +56,55 @@ test('during a handover, finished partitions are dropped together: after ten min
   d.state.marks.clear({ partition: 1, windowStartMs: undefined });
   await pass(owners, 10 * secondMs);
   assert.equal(d.store.disk.samples.size, 0);
+  dropper.stop();
+});
+
+/** A hint for each of these partitions arrives, and all owners confirm it. */
+async function deliverHints(d: TestOwner, partitions: readonly number[]): Promise<void> {
+  const decoded = await d.store.decode(
+    encodeSamples(oneOfEach(d.state.clock.nowMs()).filter(({ series }) => partitions.includes(series))),
+  );
+  d.state.noteWritten(await d.settled(decoded.append(new Set(decoded.partitions))));
+  for (const { scope } of d.state.marks.all()) d.state.marks.clear(scope);
+}
+
+const storedSeries = (d: TestOwner): number[] => Array.from(d.store.disk.samples.values(), ({ series }) => series);
+
+test('delivered hints are not foreign, and go after the next flush unless more have come since', async () => {
+  const { owners, d, dropper } = await stage();
+  dropper.start();
+  await deliverHints(d, [0, 1]);
+  await pass(owners, 20 * minuteMs);
+  assert.deepEqual([d.state.foreignPartitions(), storedSeries(d)], [[], [0, 1]]);
+  d.store.flush();
+  await deliverHints(d, [1]);
+  await pass(owners, minuteMs);
+  assert.deepEqual(storedSeries(d), [1, 1]);
+  d.store.flush();
+  await pass(owners, minuteMs);
+  assert.deepEqual([storedSeries(d), d.store.forcedFlushesMs], [[], []]);
+  dropper.stop();
+});
+
+test('hints that a restart finds in the WAL cause no flush either', async () => {
+  const { owners, d, dropper } = await stage();
+  d.write(oneOfEach(owners.world.clock.nowMs()));
+  await owners.settled(d.state.finishReplay());
+  for (const { scope } of d.state.marks.all()) d.state.marks.clear(scope);
+  dropper.start();
+  await pass(owners, minuteMs);
+  assert.deepEqual([storedSeries(d), d.store.forcedFlushesMs], [[], []]);
+  dropper.stop();
+});
+
+test('a leaving node does not wait for a flush to drop delivered hints', async () => {
+  const { owners, d, dropper, left } = await stage();
+  dropper.start();
+  await deliverHints(d, [0]);
+  await pass(owners, minuteMs);
+  await owners.settled(d.state.changeOwn(() => ({ state: 'leaving' })));
+  await pass(owners, minuteMs);
+  assert.deepEqual([left, storedSeries(d)], [['left'], []]);
   dropper.stop();
 });
 

@@ -1,7 +1,7 @@
 // The loop that removes data: partitions that this node does not own and has no marks for, and windows past retention. It also
 // forgets deletes when all that they hide is gone, and writes the effect of a limit in bytes into the cluster state. When a
 // leaving node has no samples left, it becomes `left`.
-import type { PastRetention } from '../../model/index.ts';
+import type { DropReach, PastRetention } from '../../model/index.ts';
 import { dayMs, errorMessage, isInterruption, reportIfBug, windowMs } from '../../base/index.ts';
 import { onNextTick, type Timer } from '../../ports/index.ts';
 import { windowStartOf } from '../contracts.ts';
@@ -10,7 +10,7 @@ import type { ClusterTiming } from '../timing.ts';
 
 export class Dropper {
   partitionsDropped = 0;
-  /** Drops that are not on disk yet. */
+  /** Partitions that were handed over, and whose drop is not on disk yet. */
   underWayCount = 0;
   readonly #state: NodeState;
   readonly #timing: ClusterTiming;
@@ -52,24 +52,30 @@ export class Dropper {
     if (!state.isReady) return;
     // First, because storage may remove too much until it knows that the retention has become longer.
     await this.#dropExpired();
-    const drops = this.#dueToDrop().map((partition) => this.#drop(partition));
-    this.underWayCount = drops.length;
+    const handedOver = this.#dueToDrop();
+    const reach = handedOver.length > 0 ? 'all' : 'parts';
+    const hints = state.hints.deliveredUntil(reach === 'all' ? Number.POSITIVE_INFINITY : state.store.flushedPosition);
+    const drops = [...handedOver, ...hints].map((partition) => this.#drop(partition, reach));
+    this.underWayCount = handedOver.length;
     await Promise.all(drops).finally(() => (this.underWayCount = 0));
     await this.#pruneDeletes();
     await this.#tellOwn();
-    if (state.self?.state === 'leaving' && state.held.size === 0 && state.marks.count === 0) {
+    if (state.self?.state === 'leaving' && state.held.size + state.hints.count + state.marks.count === 0) {
       await state.changeOwn((own) => (own.state === 'leaving' ? { state: 'left' } : undefined));
       await this.#onLeft();
     }
   }
 
+  /** The partitions that are worth a flush now. Hints never are, unless the node leaves. */
   #dueToDrop(): number[] {
     const state = this.#state;
-    const { marks, decisions, clock } = state;
+    const { marks, hints, decisions, clock, store } = state;
+    const isFinished = (partition: number): boolean =>
+      decisions.mayDrop(marks.isMarked(partition)) && !state.hasUnflushed(partition);
+    if (state.self?.state === 'leaving') hints.adopt(() => true);
+    hints.noteDelivered(isFinished, store.position);
     const foreign = state.foreignPartitions();
-    const finished = foreign.filter(
-      (partition) => decisions.mayDrop(marks.isMarked(partition)) && !state.hasUnflushed(partition),
-    );
+    const finished = foreign.filter(isFinished);
     if (finished.length > 0 && foreign.some((partition) => marks.get({ partition, windowStartMs: undefined }))) {
       this.#collectingSinceMs ??= clock.monotonicMs();
       if (clock.monotonicMs() - this.#collectingSinceMs < this.#timing.dropDelayMsMax) return [];
@@ -78,11 +84,11 @@ export class Dropper {
     return finished;
   }
 
-  async #drop(partition: number): Promise<void> {
+  async #drop(partition: number, reach: DropReach): Promise<void> {
     const state = this.#state;
     state.beginDrop(partition);
     try {
-      await state.store.dropPartition(partition);
+      await state.store.dropPartition(partition, reach);
     } catch (error) {
       state.endDrop(partition, false);
       throw error;

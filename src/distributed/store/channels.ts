@@ -2,6 +2,7 @@
 // The order of messages matters: the ingester posts its answers to appends before it asks for dirty marks.
 import {
   type Digest,
+  type DropReach,
   type Extent,
   type PastRetention,
   type ReadSegment,
@@ -49,7 +50,7 @@ type IngesterMethods = {
     readonly back: Uint8Array;
   };
   readonly abandonStore: (argument: { readonly code: ErrorCode; readonly reason: string }) => void;
-  readonly dropPartitions: (partitions: Uint16Array) => void;
+  readonly dropPartitions: (drop: { readonly partitions: Uint16Array; readonly reach: DropReach }) => void;
   readonly settleDeletes: (applied: AppliedDeletes) => void;
   readonly saveState: (argument: { readonly name: string; readonly bytes: Uint8Array }) => void;
   readonly loadState: (argument: { readonly name: string }) => Uint8Array | undefined;
@@ -128,7 +129,7 @@ export function serveReplicaIngester(channel: Channel, ingester: ReplicaIngester
       return new Transferred({ appended, back }, [appended.cells.buffer, back.buffer]);
     },
     abandonStore: ({ code, reason }) => ingester.abandonStore(code, reason),
-    dropPartitions: (partitions) => ingester.dropPartitions(partitions),
+    dropPartitions: ({ partitions, reach }) => ingester.dropPartitions(partitions, reach),
     settleDeletes: (applied) => ingester.settleDeletes(applied),
     saveState: ({ name, bytes }) => ingester.saveState(name, bytes),
     loadState: ({ name }) => ingester.loadState(name),
@@ -170,7 +171,7 @@ export function connectReplicaIngester(channel: Channel, marks: () => Promise<Ui
       return appended;
     },
     abandonStore: (code, reason) => peer.call('abandonStore', { code, reason }),
-    dropPartitions: (partitions) => peer.call('dropPartitions', partitions),
+    dropPartitions: (partitions, reach) => peer.call('dropPartitions', { partitions, reach }),
     settleDeletes: (applied) => peer.notify('settleDeletes', applied),
     saveState: (name, bytes) => peer.call('saveState', { name, bytes }),
     loadState: (name) => peer.call('loadState', { name }),

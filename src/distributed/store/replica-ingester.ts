@@ -18,7 +18,7 @@ export function ingesterForReplica(ingester: Ingester): ReplicaIngester {
     definitionsOf: (dictionary, refs) => replication.definitionsOf(dictionary, refs),
     appendReceived: (samples, origin) => replication.appendReceived(samples, origin),
     abandonStore: (code, reason) => ingester.abandonStore(code, reason),
-    dropPartitions: (partitions) => ingester.dropPartitions(partitions),
+    dropPartitions: (partitions, reach) => ingester.dropPartitions(partitions, reach),
     settleDeletes: (applied) => replication.settleDeletes(applied),
     saveState: (name, bytes) => state.save(name, bytes),
     loadState: (name) => state.load(name),

@@ -3,6 +3,7 @@
 // call them. Refusals become STORE_BUSY and STORE_FULL; other errors are passed on unchanged.
 import {
   type Digest,
+  type DropReach,
   type Extent,
   type PastRetention,
   type ReadSegment,
@@ -47,7 +48,7 @@ export interface ReplicaIngester {
   definitionsOf(dictionary: number, refs: Uint32Array): Eventually<Uint8Array>;
   appendReceived(samples: ReceivedSamples, origin: SampleOrigin): Promise<AppendedCells>;
   abandonStore(code: ErrorCode, reason: string): Eventually<void>;
-  dropPartitions(partitions: Uint16Array): Promise<void>;
+  dropPartitions(partitions: Uint16Array, reach: DropReach): Promise<void>;
   settleDeletes(applied: AppliedDeletes): void;
   saveState(name: string, bytes: Uint8Array): Eventually<void>;
   loadState(name: string): Eventually<Uint8Array | undefined>;
@@ -88,7 +89,7 @@ export interface ReplicaStoreOptions {
   readonly isBusy: () => boolean;
 }
 
-/** Each drop flushes the head, so drops within this time are combined. */
+/** A drop is a commit, and may flush the head, so drops within this time are combined. */
 const dropLingerMs = 1000;
 /** A release waits this long for the next write. A message of its own would wake the ingester once more for each write. */
 const releaseLingerMs = 100;
@@ -108,11 +109,12 @@ export class ReplicaStore implements LocalStore {
     sizeFloorMs: Number.NEGATIVE_INFINITY,
     storedUntilMs: undefined,
     removableMs: Number.NEGATIVE_INFINITY,
+    flushedPosition: 0,
     unreadable: [],
     unflushed: [],
   };
   #applied: AppliedDeletes = { throughSeq: 0, unsettled: [] };
-  #dropping: { readonly partitions: Set<number>; readonly done: Promise<void> } | undefined;
+  readonly #dropping = new Map<DropReach, { readonly partitions: Set<number>; readonly done: Promise<void> }>();
   #releasing: { readonly writeIds: number[]; readonly timer: Timer } | undefined;
   #onLogCut: (() => Uint8Array) | undefined;
   #logCutSet: () => void = () => undefined;
@@ -251,25 +253,31 @@ export class ReplicaStore implements LocalStore {
     return this.#options.reader.heldPartitions();
   }
 
-  dropPartition(partition: number): Promise<void> {
-    if (!this.#dropping) {
+  dropPartition(partition: number, reach: DropReach = 'all'): Promise<void> {
+    let drop = this.#dropping.get(reach);
+    if (!drop) {
       const partitions = new Set<number>();
-      this.#dropping = { partitions, done: this.#dropSoon(partitions) };
+      drop = { partitions, done: this.#dropSoon(partitions, reach) };
+      this.#dropping.set(reach, drop);
     }
-    this.#dropping.partitions.add(partition);
-    return this.#dropping.done;
+    drop.partitions.add(partition);
+    return drop.done;
   }
 
-  async #dropSoon(partitions: ReadonlySet<number>): Promise<void> {
+  async #dropSoon(partitions: ReadonlySet<number>, reach: DropReach): Promise<void> {
     const { clock, ingester } = this.#options;
     await sleep(clock, dropLingerMs);
-    this.#dropping = undefined;
-    await refusing(() => ingester.dropPartitions(Uint16Array.from(partitions).sort()));
+    this.#dropping.delete(reach);
+    await refusing(() => ingester.dropPartitions(Uint16Array.from(partitions).sort(), reach));
   }
 
   /** Start of the oldest window that fits into the node's limit by size. −∞ if the limit has removed nothing. */
   get sizeFloorMs(): number {
     return this.#reach.sizeFloorMs;
+  }
+
+  get flushedPosition(): number {
+    return this.#reach.flushedPosition;
   }
 
   get storedUntilMs(): number | undefined {

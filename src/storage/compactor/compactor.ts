@@ -26,6 +26,7 @@ import type {
   StoreUsage,
   UnreadablePart,
 } from '../contracts.ts';
+import { firstSequence } from '../log/frame.ts';
 import { diskBytesOf, type ManifestEdit, type PartEntry } from '../manifest/manifest-edit.ts';
 import { Manifest } from '../manifest/manifest-file.ts';
 import { manifestPath } from '../manifest/manifest-reader.ts';
@@ -429,7 +430,8 @@ export class Compactor {
   #tellReach(): void {
     if (!this.#listener) return;
     const unflushed = this.#unflushed.files.map(({ startMs, endMs, partitions }) => ({ startMs, endMs, partitions }));
-    const reach = { ...this.#expiry.reach(), unreadable: this.#checks.unreadable.list(), unflushed };
+    const flushedPosition = firstSequence((this.#manifest.state.flushedGenerations.get(0) ?? 0) + 1);
+    const reach = { ...this.#expiry.reach(), flushedPosition, unreadable: this.#checks.unreadable.list(), unflushed };
     if (isDeepStrictEqual(reach, this.#reach)) return;
     this.#reach = reach;
     this.#listener.reach(reach);

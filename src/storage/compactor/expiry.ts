@@ -284,7 +284,7 @@ export class Expiry {
   }
 
   /** The report for the protocols of a cluster. The requested size floor moves back only as long as the cluster has not followed it. */
-  reach(): Omit<StoreReach, 'unreadable' | 'unflushed'> {
+  reach(): Omit<StoreReach, 'flushedPosition' | 'unreadable' | 'unflushed'> {
     // Expired parts are removed first to make room, and only the cluster knows which parts are expired.
     if (this.#told && this.#options.retention.sizeBytes !== undefined) {
       const followedMs = Math.min(this.#wishMs, this.#told.bySizeMs);

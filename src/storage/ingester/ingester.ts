@@ -3,7 +3,7 @@
 // - A write resolves only when its samples are on disk.
 // - Generations are flushed in order, so one number says which part of the WAL is still needed.
 // - If a write to the WAL fails, its samples stay in the head. Queries may show them although they were never acknowledged.
-import { defaultTenant, type WriteSender, type WriteTerms } from '../../model/index.ts';
+import { defaultTenant, type DropReach, type WriteSender, type WriteTerms } from '../../model/index.ts';
 import {
   type ErrorCode,
   hasCode,
@@ -484,12 +484,12 @@ export class Ingester {
   }
 
   /**
-   * Hides all samples of these partitions that the store holds now, and has them removed later. Resolves when this is durable. Samples that
+   * Hides the samples of these partitions that are in reach now, and has them removed later. Resolves when this is durable. Samples that
    * are appended after the call stay.
    */
-  async dropPartitions(partitions: Uint16Array): Promise<void> {
+  async dropPartitions(partitions: Uint16Array, reach: DropReach = 'all'): Promise<void> {
     // Before the first await, so that the next append goes into another generation.
-    this.#active.freezeIfUsed('drop');
+    if (reach === 'all') this.#active.freezeIfUsed('drop');
     await this.#flusher.drop(partitions);
   }
 
