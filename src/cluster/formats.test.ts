@@ -24,6 +24,7 @@ const allFormats = {
   problems: 1,
   scraped: 1,
   generated: 1,
+  changes: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

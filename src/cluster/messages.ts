@@ -16,7 +16,7 @@ import {
   word,
 } from './codec.ts';
 import { lifeCodec } from './lives.ts';
-import { layerCodec } from './marks/index.ts';
+import { changesCodec, layerCodec } from './marks/index.ts';
 
 export const requestHeader = struct({
   clusterId: text,
@@ -83,6 +83,9 @@ export const marksReply = struct({
 
 /** The reply of members that read the format `early`. */
 export const countedMarksReply = struct({ emptiedCount: uvarint, marks: marksReply });
+
+/** The reply of members that read the format `changes`. A layer that the requester knows in an earlier shape may be in `changes`. */
+export const changedMarksReply = struct({ emptiedCount: uvarint, marks: marksReply, changes: list(changesCodec) });
 
 /** All that a plan assumes of a member's marks in its range. */
 const assumedMarks = struct({ emptiedCount: uvarint, marks: marksRequest });

@@ -45,7 +45,7 @@ async function askAllDays(): Promise<void> {
   const trace = (await (await fetch(`${url}/api/v1/status/trace/${traceId}`)).json()) as {
     data: { spans: { name: string }[] };
   };
-  const toldCount = trace.data.spans.filter(({ name }) => name === 'marks-counted').length;
+  const toldCount = trace.data.spans.filter(({ name }) => name === 'marks-changed').length;
   // On a busy machine, a node may answer too late for a survey, or a read may need a second one.
   assert.ok(toldCount > 0 && toldCount <= 2 * (cluster.nodes.length - 1), `marks were told ${toldCount} times`);
 }

@@ -9,6 +9,7 @@
 // members plan their reads again. Repair uses the exact marks, and so compares no empty cells.
 import type { OwnerToken } from '../decisions.ts';
 import type { PartitionSet } from '../partition-set.ts';
+import { ChangeJournal } from './journal.ts';
 
 /** List numbers. */
 export const notMarked = 0;
@@ -77,6 +78,7 @@ export class MarkLayer {
   writtenAt = 0;
   /** Readers are told that these are marked, with nobody listed. The set must not change. */
   presumed: PartitionSet | undefined;
+  readonly journal = new ChangeJournal();
   #told: ToldLayer | undefined;
 
   constructor(windowStartMs: number | undefined) {
@@ -162,13 +164,15 @@ export class MarkLayer {
 
   /** What readers get: the same object until something changes. */
   told(owners: HeardLayer['owners']): ToldLayer {
-    if (this.#told?.shape === this.shape) return this.#told;
-    const { presumed } = this;
+    const last = this.#told;
+    if (last?.shape === this.shape) return last;
+    const { windowStartMs, shape, presumed } = this;
     if (presumed) this.reserve(presumed.end - 1);
-    const { lists } = (this.#told = this.exact(owners));
-    if (presumed)
-      for (let partition = 0; partition < presumed.end; partition++)
-        if (presumed.has(partition)) lists[partition] = nobodyListed;
-    return this.#told;
+    const changed = last?.lists.length === this.lists.length ? this.journal.since(last.shape) : undefined;
+    const lists = (last && changed ? last.lists : this.lists).slice();
+    for (const partition of changed ?? presumed ?? []) {
+      lists[partition] = presumed?.has(partition) ? nobodyListed : (this.lists[partition] as number);
+    }
+    return (this.#told = { windowStartMs, shape, lists, owners });
   }
 }

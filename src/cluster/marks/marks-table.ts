@@ -105,8 +105,15 @@ export class MarksTable {
     return layer;
   }
 
-  #changed(layer: MarkLayer): void {
+  /** Without a partition, any may have changed. */
+  #changed(layer: MarkLayer, partition?: number): void {
     layer.shape = ++this.#shape;
+    layer.journal.note(layer.shape, partition);
+  }
+
+  #presume(layer: MarkLayer, partitions: PartitionSet | undefined): void {
+    layer.presumed = partitions;
+    this.#changed(layer);
   }
 
   /** Marks the cells of samples that a client wrote. A cell may be given several times. */
@@ -133,9 +140,9 @@ export class MarksTable {
     if (!layer.set(partition, nobodyListed, version, since)) return;
     if (current?.owned.has(partition)) {
       if (layer.presumed === current.owned) return;
-      if (layer.windowStartMs === current.startMs) layer.presumed = current.owned;
+      if (layer.windowStartMs === current.startMs) this.#presume(layer, current.owned);
     }
-    this.#changed(layer);
+    this.#changed(layer, partition);
   }
 
   /** Marks everything that the node has of a partition, from a window on. This covers the marks of its cells. */
@@ -150,7 +157,7 @@ export class MarksTable {
     }
     if (Number.isFinite(oldestMs)) this.#oldestMs.set(partition, oldestMs);
     else this.#oldestMs.delete(partition);
-    if (this.#whole.set(partition, nobodyListed, this.#history, since)) this.#changed(this.#whole);
+    if (this.#whole.set(partition, nobodyListed, this.#history, since)) this.#changed(this.#whole, partition);
   }
 
   /** Start of the first window that the mark of a whole partition covers; −∞ if it covers all time. */
@@ -166,7 +173,7 @@ export class MarksTable {
         const kept = listed.filter((owner) => stays(partition, owner));
         if (kept.length === listed.length) continue;
         layer.lists[partition] = this.#lists.numberOf(kept);
-        this.#changed(layer);
+        this.#changed(layer, partition);
       }
     }
   }
@@ -193,8 +200,8 @@ export class MarksTable {
     if (listed.includes(owner)) return;
     layer.lists[partition] = this.#lists.numberOf([...listed, owner]);
     // Its comparison has begun, and readers gain from each confirmation.
-    if (layer.presumed?.has(partition)) layer.presumed = undefined;
-    this.#changed(layer);
+    if (layer.presumed?.has(partition)) this.#presume(layer, undefined);
+    this.#changed(layer, partition);
   }
 
   /**
@@ -213,7 +220,7 @@ export class MarksTable {
   #clear(layer: MarkLayer, partition: number): void {
     layer.clear(partition);
     if (layer === this.#whole) this.#oldestMs.delete(partition);
-    this.#changed(layer);
+    this.#changed(layer, partition);
     if (layer.count > 0) return;
     this.#emptiedCount++;
     if (layer.windowStartMs !== undefined) this.#windows.delete(layer.windowStartMs);
@@ -289,6 +296,11 @@ export class MarksTable {
   /** The same for readers, who may be told more (layer.ts). A layer that has not changed since the last call is the same object. */
   told(fromMs: number, toMs: number): ToldLayer[] {
     return this.#inRange(fromMs, toMs).map((layer) => layer.told(this.#lists.all));
+  }
+
+  /** The partitions whose marks have changed since a layer had this shape; undefined if they are not known. */
+  changedSince(windowStartMs: number | undefined, shape: number): number[] | undefined {
+    return this.#layerOf(windowStartMs)?.journal.since(shape);
   }
 
   /** `since` of the oldest mark; infinite if there are none. */

@@ -1,9 +1,11 @@
 // A layer of marks as bytes, for other nodes before a read, and for saving. Marks that list no owner, which are most marks of
-// an open window, are a bitmap. Marks with lists are grouped by list, with partitions as differences.
+// an open window, are a bitmap. Marks with lists are grouped by list, with partitions as differences. A node that knows an earlier
+// shape of a layer gets only its changes (docs/formats/peer.md).
 import { addPartition, partitionsCount } from '../../base/index.ts';
 import { type Encoded, bytes, integer, list, optional, struct, text, uvarint } from '../codec.ts';
-import type { OwnerToken } from '../decisions.ts';
-import { nobodyListed, notMarked, type ToldLayer } from './layer.ts';
+import { nobodyListed, notMarked, OwnerLists, type ToldLayer } from './layer.ts';
+
+const groupsCodec = list(struct({ owners: list(text), partitionSteps: list(uvarint) }));
 
 export const layerCodec = struct({
   windowStartMs: optional(integer),
@@ -11,43 +13,86 @@ export const layerCodec = struct({
   shape: uvarint,
   /** Little-endian bitmap of the partitions marked with nobody listed. */
   unconfirmed: bytes,
-  confirmed: list(struct({ owners: list(text), partitionSteps: list(uvarint) })),
+  confirmed: groupsCodec,
 });
 
-export type PackedLayer = Encoded<typeof layerCodec>;
+export const changesCodec = struct({
+  windowStartMs: optional(integer),
+  shape: uvarint,
+  clearedSteps: list(uvarint),
+  marked: groupsCodec,
+});
 
-export function packLayer({ windowStartMs, shape, lists, owners }: ToldLayer): PackedLayer {
-  let end = lists.length;
-  while (end > 0 && lists[end - 1] !== nobodyListed) end--;
-  const unconfirmed = new Uint8Array((end + 7) >> 3);
-  const groups = new Map<number, { steps: number[]; last: number }>();
+type Groups = Encoded<typeof groupsCodec>;
+export type PackedLayer = Encoded<typeof layerCodec>;
+export type PackedChanges = Encoded<typeof changesCodec>;
+
+export function packLayer(layer: ToldLayer): PackedLayer {
+  const { windowStartMs, shape, lists } = layer;
+  const unconfirmed = new Uint8Array((lists.lastIndexOf(nobodyListed) + 8) >> 3);
+  const confirmed: number[] = [];
   for (let partition = 0; partition < lists.length; partition++) {
-    const number = lists[partition] as number;
-    if (number === notMarked) continue;
-    if (number === nobodyListed) {
-      addPartition(unconfirmed, partition);
-      continue;
-    }
-    const group = groups.get(number) ?? { steps: [], last: 0 };
-    groups.set(number, group);
-    group.steps.push(partition - group.last);
-    group.last = partition;
+    if (lists[partition] === nobodyListed) addPartition(unconfirmed, partition);
+    else if (lists[partition] !== notMarked) confirmed.push(partition);
   }
-  const confirmed = [...groups].map(([number, { steps }]) => ({ owners: owners[number] ?? [], partitionSteps: steps }));
-  return { windowStartMs, shape, unconfirmed, confirmed };
+  return { windowStartMs, shape, unconfirmed, confirmed: grouped(layer, confirmed) };
 }
 
-export function unpackLayer({ windowStartMs, shape, unconfirmed, confirmed }: PackedLayer): ToldLayer {
-  const ends = confirmed.map(({ partitionSteps }) => partitionSteps.reduce((sum, step) => sum + step, 1));
-  const lists = new Uint16Array(Math.min(Math.max(unconfirmed.length * 8, ...ends), partitionsCount));
-  const owners: (readonly OwnerToken[])[] = [[], []];
-  for (const [index, byte] of unconfirmed.entries()) {
-    for (let bit = 0; bit < 8; bit++) if ((byte & (1 << bit)) !== 0) lists[index * 8 + bit] = nobodyListed;
+/** Layers that are unpacked with the same `numbers` can be compared quickly (difference.ts). */
+export function unpackLayer(
+  { windowStartMs, shape, unconfirmed, confirmed }: PackedLayer,
+  numbers = new OwnerLists(),
+): ToldLayer {
+  const lists = listsFor(unconfirmed.length * 8, confirmed);
+  for (let index = 0; index < unconfirmed.length; index++) {
+    for (let bits = unconfirmed[index] as number; bits !== 0; bits &= bits - 1)
+      lists[index * 8 + 31 - Math.clz32(bits & -bits)] = nobodyListed;
   }
-  for (const group of confirmed) {
-    const number = owners.push(group.owners) - 1;
-    let partition = 0;
-    for (const step of group.partitionSteps) lists[(partition += step)] = number;
-  }
-  return { windowStartMs, shape, lists, owners };
+  for (const { owners, partitionSteps } of confirmed) setAll(lists, partitionSteps, numbers.numberOf(owners));
+  return { windowStartMs, shape, lists, owners: numbers.all };
+}
+
+/** What the layer says of these partitions. */
+export function packChanges(layer: ToldLayer, partitions: readonly number[]): PackedChanges {
+  const { windowStartMs, shape, lists } = layer;
+  const { cleared = [], marked = [] } = Object.groupBy(Uint16Array.from(new Set(partitions)).sort(), (partition) =>
+    lists[partition] === notMarked ? 'cleared' : 'marked',
+  );
+  return { windowStartMs, shape, clearedSteps: stepsOf(cleared), marked: grouped(layer, marked) };
+}
+
+/** `known` must have been unpacked with `numbers`, and stays as it is. */
+export function withChanges(
+  known: ToldLayer,
+  { windowStartMs, shape, clearedSteps, marked }: PackedChanges,
+  numbers: OwnerLists,
+): ToldLayer {
+  const lists = listsFor(known.lists.length, marked);
+  lists.set(known.lists);
+  setAll(lists, clearedSteps, notMarked);
+  for (const { owners, partitionSteps } of marked) setAll(lists, partitionSteps, numbers.numberOf(owners));
+  return { windowStartMs, shape, lists, owners: numbers.all };
+}
+
+function grouped({ lists, owners }: ToldLayer, ascending: readonly number[]): Groups {
+  const byList = Map.groupBy(ascending, (partition) => lists[partition] as number);
+  return Array.from(byList, ([number, partitions]) => ({
+    owners: owners[number] ?? [],
+    partitionSteps: stepsOf(partitions),
+  }));
+}
+
+function stepsOf(ascending: readonly number[]): number[] {
+  return ascending.map((partition, index) => partition - (ascending[index - 1] ?? 0));
+}
+
+/** Empty, and long enough for the partitions of the groups. */
+function listsFor(lengthMin: number, groups: Groups): Uint16Array {
+  const ends = groups.map(({ partitionSteps }) => partitionSteps.reduce((sum, step) => sum + step, 1));
+  return new Uint16Array(Math.min(Math.max(lengthMin, ...ends), partitionsCount));
+}
+
+function setAll(lists: Uint16Array, partitionSteps: readonly number[], number: number): void {
+  let partition = 0;
+  for (const step of partitionSteps) lists[(partition += step)] = number;
 }

@@ -31,8 +31,8 @@ test('while marks are steady, a read is one request for each member; after a cha
   const asking = stage.other();
   const first = await read(asking);
   const sourcesCount = first['read'] ?? 0;
-  assert.equal(first['marks-counted'], 4);
-  const { 'marks-counted': besideCount = 0, ...shares } = await read(asking);
+  assert.equal(first['marks-changed'], 4);
+  const { 'marks-changed': besideCount = 0, ...shares } = await read(asking);
   assert.deepEqual([shares, besideCount], [{ 'read-early': sourcesCount }, 4 - sourcesCount]);
 
   stage.write(asking, { ...stage.cluster.newSample(series), timestampMs: stage.cluster.nowMs - 5 * secondMs });
@@ -48,7 +48,7 @@ test('members without a share confirm too, and one that is down is asked first f
   const { stage, read } = await clusterOf(3);
   const { counters } = stage.node('n0').reader;
   await read();
-  assert.deepEqual(await read(), { 'marks-counted': 2 });
+  assert.deepEqual(await read(), { 'marks-changed': 2 });
   assert.deepEqual([counters.early, counters.stale], [1, 0]);
   stage.cluster.crash('n1');
   for (let count = 0; count < 3; count++) await read();

@@ -4,8 +4,9 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import type { StepReach } from '../../promql/index.ts';
 import type { NodeName } from '../contracts.ts';
+import { partitionsIn } from './bitmaps.ts';
 import { mayBeServedAlone, planAlone } from './plan-alone.ts';
-import { type HeardMarks, ownersAlone, partitionsIn, type PlanInput, segmentsOf, tellersOf } from './plan.ts';
+import type { HeardMarks, PlanInput } from './plan-input.ts';
 
 const partitionsCount = 8;
 const names = ['a', 'b', 'c', 'd', 'e'];
@@ -139,11 +140,17 @@ test('whatever is marked, every partition is asked of exactly one node, which se
         served.map(({ partition }) => partition).sort((a, b) => a - b),
         Array.from({ length: partitionsCount }, (_, partition) => partition),
       );
-      for (const [fromMs] of segmentsOf(range.fromMs, range.toMs, of.heard)) {
-        for (const { name, partition } of served) {
-          const bits = ownersAlone(of, partition, tellersOf(of.heard, fromMs));
-          const at = of.owners(partition).indexOf(name);
-          assert.equal((bits >> at) & 1, 1, `${name} does not serve partition ${partition} alone from ${fromMs}`);
+      for (const { name, partition } of served) {
+        assert.ok(of.heard.has(name) && of.owners(partition).includes(name));
+        for (const [marker, layers] of of.heard) {
+          for (const [start = range.fromMs, { lists, owners }] of layers) {
+            const number = lists[partition] ?? 0;
+            if (marker === name || number === 0 || start > range.toMs || start + windowMs <= range.fromMs) continue;
+            assert.ok(
+              owners[number]?.includes(`${name}/1`),
+              `${name} does not serve partition ${partition} alone from ${start}`,
+            );
+          }
         }
       }
     }),

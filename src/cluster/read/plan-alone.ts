@@ -1,49 +1,38 @@
 // The plan of aggregations at the owners, which must count no sample twice. It finds a stretch of time in which a single owner
 // can serve each partition, and assigns each partition to one node. The dirty marks limit the stretch. The rest of the range is
 // read as samples.
-import { addPartition, TimbalaError } from '../../base/index.ts';
+import { TimbalaError } from '../../base/index.ts';
 import type { StepReach } from '../../promql/index.ts';
 import { type NodeName, type ReadSelection, windowStartOf } from '../contracts.ts';
 import {
-  forEachPartition,
-  ownersAlone,
-  plansRemembered,
-  type PlanInput,
-  type ReadPlan,
-  SegmentMemory,
-  segmentsOf,
-  type Teller,
-  tellersOf,
-} from './plan.ts';
-
-/** For each partition the owners that can serve it alone, a bit each; undefined if some partition has none. */
-type Alone = Uint8Array | undefined;
+  Assignments,
+  assignmentsRemembered,
+  type Markers,
+  type PartitionAssignment,
+  type SourceChoice,
+} from './assignments.ts';
+import type { PlanInput } from './plan-input.ts';
+import { isAlone, type ReadPlan, segmentsOf } from './plan.ts';
 
 /** A closed range, and the nodes that serve it alone. */
 interface Stretch {
   readonly fromMs: number;
   readonly toMs: number;
-  readonly alone: Uint8Array;
+  readonly windowStarts: readonly number[];
+  readonly shares: PartitionAssignment['shares'];
 }
 
-export class AloneMemory extends SegmentMemory<Alone> {
-  /** The results of `sharesOf`. If the suspects change, so do the keys. */
-  readonly shares = new WeakMap<Uint8Array, ReadonlyMap<NodeName, Uint8Array>>();
-
+export class AloneMemory extends Assignments {
   constructor() {
-    super(aloneIn);
+    super(chooseOwner);
   }
 }
 
-function aloneIn(input: PlanInput, tellers: readonly Teller[]): Alone {
-  const alone = new Uint8Array(input.partitionsCount);
-  forEachPartition(
-    input,
-    tellers,
-    (partition) => ownersAlone(input, partition, tellers),
-    (partition, bits) => (alone[partition] = bits),
-  );
-  return alone.includes(0) ? undefined : alone;
+/** The first suitable owner in the order of the partition that is no suspect. This spreads the work over all nodes. */
+function chooseOwner(input: PlanInput, owners: readonly NodeName[], markers: Markers): SourceChoice {
+  const able = owners.filter((owner) => input.heard.has(owner) && isAlone(owner, markers, input));
+  const chosen = able.find((owner) => !input.suspects.has(owner)) ?? able[0];
+  return chosen === undefined ? { sources: [], isOwnerless: true } : { sources: [chosen], isOwnerless: false };
 }
 
 /**
@@ -77,13 +66,13 @@ export function planAlone(
     throw new TimbalaError('READ_NOT_SHARED', 'few steps, if any, read only what single owners serve');
   }
   const { fromMs, toMs } = best;
-  return { ...planOf(input, best, memory), selection: { ...selection, fromMs, toMs } };
+  return { ...planOf(best), selection: { ...selection, fromMs, toMs } };
 }
 
-function planOf(input: PlanInput, { fromMs, toMs, alone }: Stretch, memory: AloneMemory): ReadPlan {
-  const shares = memory.shares.get(alone) ?? sharesOf(input, alone);
-  memory.shares.set(alone, shares);
-  const sources = new Map(Array.from(shares, ([name, partitions]) => [name, [{ fromMs, toMs, partitions }]]));
+function planOf({ fromMs, toMs, shares }: Stretch): ReadPlan {
+  const sources = new Map(
+    Array.from(shares, ([name, { bitmap: partitions }]) => [name, [{ fromMs, toMs, partitions }]]),
+  );
   return { sources, ownerlessCount: 0 };
 }
 
@@ -91,56 +80,31 @@ function planOf(input: PlanInput, { fromMs, toMs, alone }: Stretch, memory: Alon
 export function planWholeAlone(input: PlanInput, memory: AloneMemory): ReadPlan | undefined {
   const { fromMs, toMs } = input;
   const [first] = stretchesOf(input, memory);
-  return first?.fromMs === fromMs && first.toMs === toMs ? planOf(input, first, memory) : undefined;
+  return first?.fromMs === fromMs && first.toMs === toMs ? planOf(first) : undefined;
 }
 
 /** Joins segments as long as every partition has an owner that serves all of them. */
 function* stretchesOf(input: PlanInput, memory: AloneMemory): Generator<Stretch> {
   let current: Stretch | undefined;
   const segments = segmentsOf(input.fromMs, input.toMs, input.heard);
-  // More plans could not be remembered, and every query would compute them again.
-  if (segments.length > plansRemembered) return;
+  // Each may need two assignments. More could not be remembered, and every query would work them out again.
+  if (2 * segments.length > assignmentsRemembered) return;
+  const stretchOf = (fromMs: number, toMs: number, windowStarts: readonly number[]): Stretch | undefined => {
+    const { shares, ownerless } = memory.of(input, windowStarts);
+    return ownerless.count === 0 ? { fromMs, toMs, windowStarts, shares } : undefined;
+  };
   for (const [fromMs, toMs] of segments) {
-    const alone = memory.of(input, tellersOf(input.heard, fromMs));
-    const joined = current && alone && inBoth(current.alone, alone);
+    const alone = stretchOf(fromMs, toMs, [windowStartOf(fromMs)]);
+    const joined =
+      current && alone && stretchOf(current.fromMs, toMs, [...current.windowStarts, ...alone.windowStarts]);
     if (current && !joined) yield current;
-    current = alone && { fromMs: joined && current ? current.fromMs : fromMs, toMs, alone: joined ?? alone };
+    current = joined ?? alone;
   }
   if (current) yield current;
-}
-
-function inBoth(a: Uint8Array, b: Uint8Array): Alone {
-  if (a === b) return a;
-  const both = new Uint8Array(a.length);
-  for (let partition = 0; partition < a.length; partition++) {
-    const bits = (a[partition] as number) & (b[partition] as number);
-    if (bits === 0) return undefined;
-    both[partition] = bits;
-  }
-  return both;
 }
 
 function stepsIn({ startMs, stepMs, stepsCount, beforeMs, afterMs }: StepReach, { fromMs, toMs }: Stretch): number {
   const first = Math.max(0, Math.ceil((fromMs + beforeMs - startMs) / stepMs));
   const end = Math.min(stepsCount, Math.floor((toMs - afterMs - startMs) / stepMs) + 1);
   return Math.max(0, end - first);
-}
-
-/** The first suitable owner in the order of the partition that has not failed recently. This spreads the work over all nodes. */
-function sharesOf({ owners, partitionsCount, suspects }: PlanInput, alone: Uint8Array): Map<NodeName, Uint8Array> {
-  const bitmaps = new Map<NodeName, Uint8Array>();
-  for (let partition = 0; partition < partitionsCount; partition++) {
-    const bits = alone[partition] as number;
-    let name = owners(partition)[31 - Math.clz32(bits & -bits)] as NodeName;
-    if (suspects.has(name)) {
-      name = owners(partition).find((other, at) => (bits & (1 << at)) !== 0 && !suspects.has(other)) ?? name;
-    }
-    let partitions = bitmaps.get(name);
-    if (!partitions) {
-      partitions = new Uint8Array((partitionsCount + 7) >> 3);
-      bitmaps.set(name, partitions);
-    }
-    addPartition(partitions, partition);
-  }
-  return bitmaps;
 }

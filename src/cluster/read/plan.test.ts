@@ -1,17 +1,9 @@
 import { windowMs } from '../../base/index.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  forEachPartition,
-  type HeardMarks,
-  partitionsIn,
-  planEverything,
-  type PlanInput,
-  PlanMemory,
-  planRead,
-  planWithin,
-  segmentsOf,
-} from './plan.ts';
+import { partitionsIn } from './bitmaps.ts';
+import type { HeardMarks, PlanInput } from './plan-input.ts';
+import { planEverything, PlanMemory, planRead, planWithin, segmentsOf } from './plan.ts';
 
 const none: HeardMarks = new Map();
 const marksOf = (windowStartMs: number | undefined, partition: number, confirmed: string[] = []): HeardMarks =>
@@ -164,36 +156,13 @@ test('one memory gives what planning anew gives, and follows the marks', () => {
   }
 });
 
-test('partitions are taken for alike only where all that was told of them is', () => {
-  const partitionsCount = 500;
-  // So many lists that their numbers do not fit into one: 40 members with 16 lists each.
-  const tellers = Array.from({ length: 40 }, (_, teller) => ({
-    name: `n${teller}`,
-    whole: undefined,
-    window: {
-      lists: Uint16Array.from(
-        { length: partitionsCount - teller },
-        (_, at) => (at * (teller % 3)) % (2 + (teller % 14)),
-      ),
-      owners: Array.from({ length: 16 }, () => []),
-    },
-  }));
-  const of = input({}, { partitionsCount, owners: (partition) => (partition % 2 === 0 ? owners : []) });
-  const toldOf = (partition: number): string =>
-    [partition % 2, ...tellers.map(({ window }) => window.lists[partition] ?? 0)].join();
-  const workedOut = new Set<string>();
-  forEachPartition(
-    of,
-    tellers,
-    (partition) => {
-      const told = toldOf(partition);
-      assert(!workedOut.has(told), 'worked out twice');
-      workedOut.add(told);
-      return told;
-    },
-    (partition, found) => assert.equal(found, toldOf(partition)),
-  );
-  assert(workedOut.size > 50 && workedOut.size < partitionsCount);
+test('the last owner of a partition is skipped, whatever its name', () => {
+  const heard = { a: marksOf(undefined, 0), b: marksOf(undefined, 0), c: marksOf(undefined, 0) };
+  const of = (order: string[]): string[] => [
+    ...planRead(input(heard, { partitionsCount: 1, maySpare: true, owners: () => order })).sources.keys(),
+  ];
+  assert.deepEqual(of(['b', 'a', 'c']), ['a', 'b']);
+  assert.deepEqual(of(['b', 'c', 'a']), ['b', 'c']);
 });
 
 test('a read of some partitions asks nobody for others', () => {

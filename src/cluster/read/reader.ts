@@ -6,13 +6,17 @@ import type { ReadSegment } from '../../model/index.ts';
 import { errorMessage, hasCode, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
 import type { StepReach } from '../../promql/index.ts';
 import { type NodeName, type ReadSelection, type Scope, type StateHash, windowStartOf } from '../contracts.ts';
+import { replicasCount } from '../decisions.ts';
 import type { Exchange } from '../exchange.ts';
 import { commonFormats, type ToldFormats } from '../formats.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
 import { AloneMemory, mayBeServedAlone, planAlone, planWholeAlone } from './plan-alone.ts';
+import { partitionsIn } from './bitmaps.ts';
 import { noReads } from './counters.ts';
-import { partitionsIn, type PlanInput, PlanMemory, planRead, planWithin, type ReadPlan } from './plan.ts';
+import { MarksExchange } from './marks-exchange.ts';
+import type { PlanInput } from './plan-input.ts';
+import { PlanMemory, planRead, planWithin, type ReadPlan } from './plan.ts';
 import { ReadOfPeer } from './read-of-peer.ts';
 import {
   attemptsMax,
@@ -84,10 +88,12 @@ export class ClusterReader {
   readonly #partitionsCount: number;
   readonly #hurry: (scope: Scope) => void;
   readonly #toldFormats: ToldFormats;
+  readonly #marks: MarksExchange;
   readonly #surveyor: Surveyor;
   readonly #suspectUntilMs = new Map<NodeName, number>();
   readonly #sharedSurveys = new WeakMap<object, SharedSurvey>();
   #remembered = new TopologyMemory('');
+  #hurryDueMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     state: NodeState,
@@ -103,10 +109,11 @@ export class ClusterReader {
     this.#exchange = exchange;
     this.#timing = timing;
     this.#partitionsCount = partitionsCount;
-    this.#surveyor = new Surveyor(state, exchange, timing, toldFormats);
+    this.#marks = new MarksExchange(state, exchange, toldFormats);
+    this.#surveyor = new Surveyor(state, this.#marks, timing);
     // Its constructor registers it for the questions of other nodes.
     void new ReadServer(state, exchange, timing, this.counters, {
-      hasMarks: (assumed) => this.#surveyor.areOwnAs(assumed),
+      hasMarks: (assumed) => this.#marks.areOwnAs(assumed),
       read: (selection, segments, signal) => {
         const served = this.#unexpired(segments);
         this.#hurryRepair(served);
@@ -187,10 +194,12 @@ export class ClusterReader {
     const unread = [...(assumed ?? [])].filter(([name]) => !shares.some(({ from }) => from === name));
     await Promise.all(
       unread.map(async ([name, marks]) => {
-        const isConfirmed = await this.#surveyor.confirm(name, marks, span).catch((error: unknown) => {
-          reportIfBug(error);
-          throw hasCode(error, 'PEER_CHANGED') ? new PlanStale() : new PlanStale(name, errorMessage(error));
-        });
+        const isConfirmed = await this.#marks
+          .confirm(name, marks, this.#timing.askDeadlineMs, span)
+          .catch((error: unknown) => {
+            reportIfBug(error);
+            throw hasCode(error, 'PEER_CHANGED') ? new PlanStale() : new PlanStale(name, errorMessage(error));
+          });
         if (!isConfirmed) throw new PlanStale();
       }),
     );
@@ -246,7 +255,7 @@ export class ClusterReader {
       heard: new Map([...heard].map(([member, { marks }]) => [member, marks])),
       owners: (partition) => topology.owners(partition),
       token: (member) => topology.token(member),
-      rank: (member) => (member === name ? 0 : 1),
+      rank: (member) => rankOf(member, name, clusterState.actives),
       maySpare,
       counters: this.counters,
       suspects: this.#suspects(),
@@ -351,6 +360,10 @@ export class ClusterReader {
    * nothing.
    */
   #hurryRepair(segments: readonly ReadSegment[]): void {
+    // The search may walk all partitions, so it is made only as often as repair looks at its result.
+    const nowMs = this.#state.clock.monotonicMs();
+    if (nowMs < this.#hurryDueMs) return;
+    this.#hurryDueMs = nowMs + this.#timing.repairIntervalMs;
     let left = hurriedMax;
     // Open windows are not compared, and to find their few marks would walk all partitions.
     const openMs = windowStartOf(this.#state.clock.nowMs() - this.#timing.windowGraceMs);
@@ -362,4 +375,15 @@ export class ClusterReader {
       }
     }
   }
+}
+
+/**
+ * The reading node comes first. If every member has everything, one other suffices for a whole read. That is the next by name, so
+ * that each member serves one other.
+ */
+function rankOf(name: NodeName, self: NodeName, actives: readonly { readonly name: NodeName }[]): number {
+  if (name === self) return 0;
+  const next =
+    actives.length > replicasCount ? undefined : (actives.find((member) => member.name > self) ?? actives[0]);
+  return name === next?.name ? 1 : 2;
 }

@@ -17,8 +17,8 @@ import {
 } from '../messages.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
+import { partitionsIn } from './bitmaps.ts';
 import type { ReadCounters } from './counters.ts';
-import { partitionsIn } from './plan.ts';
 
 type ReadBody = ReadSelection & { readonly dropsCount: number; readonly segments: readonly ReadSegment[] };
 /** Identifies a read in progress. Every process numbers its reads from the beginning. */
@@ -94,7 +94,9 @@ export class ReadServer {
       body: await this.#open(from, body, work, span),
     }));
     exchange.answer(earlyReadQuestion, async ({ from, body: { assumed, read }, work, span }) => {
-      if (own.hasMarks(assumed)) return { body: await this.#open(from, read, work, span) };
+      // With an outdated count of drops, this read and all after it would have to look at each of their partitions.
+      if (read.dropsCount === state.dropsCount && own.hasMarks(assumed))
+        return { body: await this.#open(from, read, work, span) };
       throw new TimbalaError(
         'PEER_MARKS_CHANGED',
         'the repair backlog has changed since the query was planned; try again',

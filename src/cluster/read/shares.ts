@@ -4,6 +4,7 @@
 import { windowMs } from '../../base/index.ts';
 import type { ReadSegment } from '../../model/index.ts';
 import type { NodeName } from '../contracts.ts';
+import { difference, intersection } from './bitmaps.ts';
 import type { ReadPlan } from './plan.ts';
 
 /** Shared reads get samples where others get rollups, which spare little within this time. */
@@ -66,13 +67,11 @@ type Divided = Readonly<Record<'both' | 'onlyFirst', Uint8Array | undefined>>;
 /** Plans are remembered, so each query comes with the bitmaps of the one before. */
 const divisions = new WeakMap<Uint8Array, WeakMap<Uint8Array, Divided>>();
 
-const unlessEmpty = (bitmap: Uint8Array): Uint8Array | undefined => (bitmap.some(Boolean) ? bitmap : undefined);
-
 function divided(first: Uint8Array, second: Uint8Array): Divided {
   const known = divisions.get(first) ?? new WeakMap<Uint8Array, Divided>();
   const division = known.get(second) ?? {
-    both: unlessEmpty(first.map((bits, i) => bits & (second[i] ?? 0))),
-    onlyFirst: unlessEmpty(first.map((bits, i) => bits & ~(second[i] ?? 0))),
+    both: intersection(first, second),
+    onlyFirst: difference(first, second),
   };
   divisions.set(first, known.set(second, division));
   return division;

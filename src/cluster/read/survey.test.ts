@@ -7,6 +7,7 @@ import { decisions } from '../decisions.ts';
 import type { Exchange } from '../exchange.ts';
 import type { NodeState } from '../node-state.ts';
 import { defaultClusterTiming } from '../timing.ts';
+import { MarksExchange } from './marks-exchange.ts';
 import { Surveyor } from './survey.ts';
 
 const timing = { ...defaultClusterTiming, askDeadlineMs: 2000, briefAskDeadlineMs: 250, doubtMs: 10_000 };
@@ -26,7 +27,7 @@ function surveyorOf(silent: ReadonlySet<string>, afterwards: (asked: readonly st
     topology: { hash: 'topology' },
     clusterState: { members, lostStores: [], member: (name: string) => ({ store: name }) },
     marks: { told: () => [] },
-  };
+  } as unknown as NodeState;
   const exchange = {
     answer: () => {},
     ask: async (name: string, _question: unknown, _request: unknown, deadlineMs: number) => {
@@ -41,12 +42,8 @@ function surveyorOf(silent: ReadonlySet<string>, afterwards: (asked: readonly st
       };
     },
   };
-  const surveyor = new Surveyor(
-    state as unknown as NodeState,
-    exchange as unknown as Exchange,
-    timing,
-    () => new Map(),
-  );
+  const marks = new MarksExchange(state, exchange as unknown as Exchange, () => new Map());
+  const surveyor = new Surveyor(state, marks, timing);
   return {
     clock,
     /** The members that it asked, and whether something may be missing. */

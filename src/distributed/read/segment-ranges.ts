@@ -28,7 +28,7 @@ export class SegmentRanges {
     if (first?.partitions.length === partitionsBytes && !second) return first.partitions;
     const all = new Uint8Array(partitionsBytes);
     for (const { partitions } of this.#segments) {
-      for (const [i, bits] of partitions.entries()) all[i] = (all[i] ?? 0) | bits;
+      for (let i = 0; i < partitions.length; i++) all[i] = (all[i] as number) | (partitions[i] as number);
     }
     return all;
   }

@@ -1,0 +1,106 @@
+// A derived assignment equals one that is worked out from nothing, and costs only what has changed.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { windowMs } from '../../base/index.ts';
+import { cellKey } from '../contracts.ts';
+import { MarksTable } from '../marks/index.ts';
+import { Assignments } from './assignments.ts';
+import { partitionsIn } from './bitmaps.ts';
+import { AloneMemory, planWholeAlone } from './plan-alone.ts';
+import type { PlanInput } from './plan-input.ts';
+import { PlanMemory, planRead } from './plan.ts';
+
+const names = ['a', 'b', 'c', 'd', 'e', 'f'];
+const ownerSets = names.map((_, first) => [...names, ...names].slice(first, first + 3));
+
+function inputOf(tables: readonly MarksTable[], change: Partial<PlanInput>): PlanInput {
+  const marksOf = (table: MarksTable) =>
+    new Map(table.told(0, 3 * windowMs).map((layer) => [layer.windowStartMs, layer]));
+  return {
+    fromMs: 0,
+    toMs: 3 * windowMs - 1,
+    partitionsCount: 600,
+    heard: new Map(tables.map((table, at) => [names[at] ?? '', marksOf(table)])),
+    owners: (partition) => ownerSets[partition % names.length] ?? [],
+    token: (name) => name,
+    rank: () => 0,
+    maySpare: true,
+    unsparable: new Set(),
+    suspects: new Set(),
+    ...change,
+  };
+}
+
+test('whatever changes, a memory gives what a new one gives, and leaves earlier results as they were', () => {
+  const step = fc.record({
+    at: fc.nat(names.length - 1),
+    partition: fc.constantFrom(0, 1, 299, 300, 599),
+    windowStartMs: fc.constantFrom(undefined, 0, windowMs),
+    listed: fc.subarray(names),
+    isCleared: fc.boolean(),
+    suspects: fc.subarray(names, { maxLength: 1 }),
+    heardCount: fc.constantFrom(6, 6, 6, 3),
+    windows: fc.subarray([0, windowMs]),
+  });
+  fc.assert(
+    fc.property(
+      fc.constantFrom(PlanMemory, AloneMemory),
+      fc.array(step, { maxLength: 20, size: 'max' }),
+      (Memory, steps) => {
+        const tables = names.map(() => new MarksTable());
+        const memory = new Memory();
+        const results = steps.map(({ at, listed, isCleared, suspects, heardCount, windows, ...scope }) => {
+          const table = tables[at] ?? assert.fail();
+          if (isCleared) for (const mark of table.all().take(1)) table.clear(mark.scope);
+          if (scope.windowStartMs === undefined) table.markPartition(scope.partition);
+          else table.markWritten([cellKey(scope.partition, scope.windowStartMs)]);
+          for (const owner of listed) table.confirm(scope, table.get(scope)?.version ?? 0, owner);
+          const input = inputOf(tables.slice(0, heardCount), { suspects: new Set(suspects) });
+          return [memory.of(input, windows), new Memory().of(input, windows)];
+        });
+        for (const [derived, fresh] of results) assert.deepEqual(derived, fresh);
+      },
+    ),
+  );
+});
+
+test('a changed mark costs its partition, and a new suspect those that it owns, for samples and for aggregations', () => {
+  for (const [plan, memory] of [
+    [planRead, new PlanMemory()],
+    [planWholeAlone, new AloneMemory()],
+  ] as const) {
+    const tables = names.map(() => new MarksTable());
+    const plannedCount = (suspects: string[] = []): number => {
+      const counters = { plannedPartitions: 0 };
+      assert.ok(plan(inputOf(tables, { counters, partitionsCount: 60_000, suspects: new Set(suspects) }), memory));
+      return counters.plannedPartitions;
+    };
+    assert.deepEqual([plannedCount(), plannedCount()], [60_000, 0]);
+    for (const partition of [6, 54_000, 12]) {
+      tables[0]?.markWritten([cellKey(partition, windowMs)]);
+      assert.deepEqual([plannedCount(), plannedCount()], [1, 0]);
+    }
+    assert.ok(plannedCount(['c']) < 30_010);
+    assert.deepEqual([plannedCount(), plannedCount(['c'])], [0, 0]);
+  }
+});
+
+test('partitions are taken for alike only where all that was told of them is', () => {
+  // So many lists that their numbers do not fit into one: 40 members with 16 lists each.
+  const layers = Array.from({ length: 40 }, (_, teller) => ({
+    lists: Uint16Array.from({ length: 600 - teller }, (_, at) => (at * (teller % 3)) % (2 + (teller % 14))),
+    owners: Array.from({ length: 16 }, (_, number) => [`${number % 2}`]),
+  }));
+  const heard = new Map(layers.map((layer, at) => [`n${at}`, new Map([[0, layer]])]));
+  let decidedCount = 0;
+  const { shares } = new Assignments((_input, _owners, markers) => {
+    decidedCount++;
+    return { sources: [...markers.keys()].filter((name) => markers.get(name)?.[0]?.[0] === '1'), isOwnerless: false };
+  }).of(inputOf([], { heard, partitionsCount: 1000 }), [0]);
+  for (const [at, { lists }] of layers.entries()) {
+    const odd = [...lists.keys()].filter((partition) => (lists[partition] ?? 0) % 2 === 1);
+    assert.deepEqual([...partitionsIn(shares.get(`n${at}`)?.bitmap ?? new Uint8Array())], odd);
+  }
+  assert.ok(decidedCount <= 600 + ownerSets.length);
+});

@@ -1,0 +1,196 @@
+// Tells this node's dirty marks to other members, asks for theirs, and remembers the answers by window. A layer takes up to 130 KB,
+// so it travels whole only once: afterwards it is told as unchanged, or by its changes.
+import { type Span, TimbalaError, windowMs } from '../../base/index.ts';
+import type { Member } from '../cluster-state/index.ts';
+import type { Encoded } from '../codec.ts';
+import type { NodeName, StateHash } from '../contracts.ts';
+import { defineQuestion, type Exchange, type Question } from '../exchange.ts';
+import { formatsOf, type ToldFormats } from '../formats.ts';
+import {
+  OwnerLists,
+  packChanges,
+  type PackedChanges,
+  type PackedLayer,
+  packLayer,
+  type ToldLayer,
+  unpackLayer,
+  withChanges,
+} from '../marks/index.ts';
+import { type AssumedMarks, changedMarksReply, countedMarksReply, marksReply, marksRequest } from '../messages.ts';
+import type { NodeState } from '../node-state.ts';
+import type { HeardMarks } from './plan-input.ts';
+
+type MarksRequest = Encoded<typeof marksRequest>;
+type OwnReply = Encoded<typeof changedMarksReply>;
+/** Members of earlier versions tell less. */
+type Reply = Pick<OwnReply, 'marks'> & Partial<OwnReply>;
+
+const marksQuestion = defineQuestion('marks', 'marks', marksRequest, marksReply);
+const countedMarksQuestion = defineQuestion('marks', 'marks-counted', marksRequest, countedMarksReply);
+const changedMarksQuestion = defineQuestion('marks', 'marks-changed', marksRequest, changedMarksReply);
+
+/** Windows that are kept for each member: more than it has marks of. */
+const layersKeptMax = 20;
+
+/** The last answer of a member. */
+interface Told {
+  readonly epoch: number;
+  readonly topologyHash: StateHash;
+  readonly dropsCount: number;
+  /** Undefined if it runs an earlier version, which can't confirm marks. */
+  readonly emptiedCount: number | undefined;
+  readonly layers: ReadonlyMap<number | undefined, ToldLayer>;
+  /** Of the lists in all these layers. */
+  readonly numbers: OwnerLists;
+}
+
+export interface HeardNode {
+  readonly marks: HeardMarks;
+  readonly dropsCount: number;
+}
+
+export class MarksExchange {
+  /** Answers with marks that were not known. */
+  changesCount = 0;
+  readonly #state: NodeState;
+  readonly #exchange: Exchange;
+  readonly #toldFormats: ToldFormats;
+  readonly #told = new Map<NodeName, Told>();
+
+  constructor(state: NodeState, exchange: Exchange, toldFormats: ToldFormats) {
+    this.#state = state;
+    this.#exchange = exchange;
+    this.#toldFormats = toldFormats;
+    exchange.answer(marksQuestion, async ({ body }) => ({ body: this.#tell(body, false).marks }));
+    exchange.answer(countedMarksQuestion, async ({ body }) => ({ body: this.#tell(body, false) }));
+    exchange.answer(changedMarksQuestion, async ({ body }) => ({ body: this.#tell(body, true) }));
+  }
+
+  own(fromMs: number, toMs: number): HeardNode {
+    const { marks, isReady, dropsCount, name } = this.#state;
+    if (!isReady) throw new TimbalaError('PEER_REPLAYING', `${name} is replaying its WAL`);
+    return { marks: byWindow(marks.told(fromMs, toMs)), dropsCount };
+  }
+
+  /** A member's marks as it told them last; undefined if it could not confirm them. */
+  recall(name: NodeName, fromMs: number, toMs: number): { heard: HeardNode; assumed: AssumedMarks } | undefined {
+    const told = this.#told.get(name);
+    if (told?.topologyHash !== this.#state.topology.hash || told.emptiedCount === undefined) return undefined;
+    const known = layersIn(told, fromMs, toMs);
+    return {
+      heard: { marks: byWindow(known), dropsCount: told.dropsCount },
+      assumed: { emptiedCount: told.emptiedCount, marks: { fromMs, toMs, epoch: told.epoch, known } },
+    };
+  }
+
+  /** Asks a member whether its marks are as assumed. Throws PEER_… errors. */
+  async confirm(name: NodeName, assumed: AssumedMarks, deadlineMs: number, span: Span | undefined): Promise<boolean> {
+    const member = this.#state.clusterState.member(name);
+    return member !== undefined && this.#confirms(await this.#ask(member, assumed.marks, deadlineMs, span), assumed);
+  }
+
+  /** Whether this node's marks are as another node assumes. */
+  areOwnAs(assumed: AssumedMarks): boolean {
+    return this.#confirms(this.#tell(assumed.marks, true), assumed);
+  }
+
+  #confirms({ emptiedCount, marks }: Reply, assumed: AssumedMarks): boolean {
+    const { epoch, known } = assumed.marks;
+    const looksSame = marks.epoch === epoch && marks.layers.length === 0 && marks.unchanged.length === known.length;
+    if (!looksSame || marks.isReplaying || emptiedCount === undefined) return false;
+    return this.#state.decisions.haveMarksStayed(assumed.emptiedCount, emptiedCount);
+  }
+
+  /** Asks another member for its marks in a range. Throws PEER_… errors. */
+  async hear(member: Member, fromMs: number, toMs: number, deadlineMs: number, span?: Span): Promise<HeardNode> {
+    const { name } = member;
+    const topologyHash = this.#state.topology.hash;
+    const told = this.#told.get(name);
+    const known = layersIn(told, fromMs, toMs);
+    const request = { fromMs, toMs, epoch: told?.epoch ?? 0, known };
+    const { marks, emptiedCount, changes = [] } = await this.#ask(member, request, deadlineMs, span);
+    const { isReplaying, dropsCount, epoch, unchanged, layers } = marks;
+    if (isReplaying) throw new TimbalaError('PEER_REPLAYING', `${name} is replaying its WAL`);
+    const knownOf = (windowStartMs: number | undefined): ToldLayer => {
+      const layer = known.find((each) => each.windowStartMs === windowStartMs);
+      if (layer && epoch === request.epoch) return layer;
+      throw new TimbalaError('PEER_FAILED', `${name} sent an unexpected response`);
+    };
+    // The answer to another read may have come meanwhile.
+    const latest = this.#told.get(name);
+    const numbers = [told, latest].find((each) => each?.epoch === epoch)?.numbers ?? new OwnerLists();
+    const current = [
+      ...unchanged.map(knownOf),
+      ...changes.map((each) => withChanges(knownOf(each.windowStartMs), each, numbers)),
+      ...layers.map((layer) => unpackLayer(layer, numbers)),
+    ];
+    if (current.length > unchanged.length || (told && told.emptiedCount !== emptiedCount)) this.changesCount++;
+    const others =
+      latest?.numbers === numbers ? [...latest.layers.values()].filter((layer) => !isInRange(layer, fromMs, toMs)) : [];
+    this.#told.set(name, {
+      epoch,
+      topologyHash,
+      dropsCount,
+      emptiedCount,
+      numbers,
+      layers: latestOf([...others, ...current]),
+    });
+    return { marks: byWindow(current), dropsCount };
+  }
+
+  /** Uses the latest question that the member knows. */
+  async #ask(member: Member, request: MarksRequest, deadlineMs: number, span: Span | undefined): Promise<Reply> {
+    const { name } = member;
+    const ask = async <Body>(question: Question<MarksRequest, Body>): Promise<Body> => {
+      const answer = await this.#exchange.ask(name, question, request, deadlineMs, { span });
+      if (answer.store === member.store && answer.topologyHash === this.#state.topology.hash) return answer.body;
+      throw new TimbalaError('PEER_CHANGED', `the data directory or the cluster state of ${name} has changed`);
+    };
+    const formats = formatsOf(member, this.#state.name, this.#toldFormats);
+    if (formats.has('changes')) return ask(changedMarksQuestion);
+    return formats.has('early') ? ask(countedMarksQuestion) : { marks: await ask(marksQuestion) };
+  }
+
+  #tell(request: MarksRequest, mayTellChanges: boolean): OwnReply {
+    const { marks, isReady, dropsCount, epoch } = this.#state;
+    const known = request.epoch === epoch ? request.known : [];
+    const unchanged: (number | undefined)[] = [];
+    const changes: PackedChanges[] = [];
+    const layers: PackedLayer[] = [];
+    for (const layer of isReady ? marks.told(request.fromMs, request.toMs) : []) {
+      const { windowStartMs } = layer;
+      const shape = known.find((each) => each.windowStartMs === windowStartMs)?.shape;
+      const changed = mayTellChanges && shape !== undefined && marks.changedSince(windowStartMs, shape);
+      if (shape === layer.shape) unchanged.push(windowStartMs);
+      else if (changed) changes.push(packChanges(layer, changed));
+      else layers.push(packLayer(layer));
+    }
+    return {
+      emptiedCount: marks.emptiedCount,
+      marks: { isReplaying: !isReady, dropsCount, epoch, unchanged, layers },
+      changes,
+    };
+  }
+}
+
+/** Forgets the windows that were told longest ago, if there are too many. */
+function latestOf(told: readonly ToldLayer[]): Told['layers'] {
+  const layers = byWindow(told);
+  for (const start of layers.keys()) {
+    if (layers.size <= layersKeptMax) break;
+    if (start !== undefined) layers.delete(start);
+  }
+  return layers;
+}
+
+function layersIn(told: Told | undefined, fromMs: number, toMs: number): ToldLayer[] {
+  return [...(told?.layers.values() ?? [])].filter((layer) => isInRange(layer, fromMs, toMs));
+}
+
+function isInRange({ windowStartMs }: ToldLayer, fromMs: number, toMs: number): boolean {
+  return windowStartMs === undefined || (windowStartMs <= toMs && windowStartMs + windowMs > fromMs);
+}
+
+function byWindow(layers: readonly ToldLayer[]): Map<number | undefined, ToldLayer> {
+  return new Map(layers.map((layer) => [layer.windowStartMs, layer]));
+}

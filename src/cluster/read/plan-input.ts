@@ -1,0 +1,28 @@
+// What the plan of a read is made from: the marks that members have told, the topology, and what the reading node prefers.
+import type { NodeName } from '../contracts.ts';
+import type { OwnerToken } from '../decisions.ts';
+import type { HeardLayer } from '../marks/index.ts';
+import type { ReadCounters } from './counters.ts';
+
+/** A node's marks in a range, by window (undefined: of whole partitions). */
+export type HeardMarks = ReadonlyMap<number | undefined, HeardLayer>;
+
+export interface PlanInput {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly partitionsCount: number;
+  /** Members that answered, with their marks. */
+  readonly heard: ReadonlyMap<NodeName, HeardMarks>;
+  /** The same array for partitions with the same owners. */
+  owners(partition: number): readonly NodeName[];
+  token(name: NodeName): OwnerToken;
+  /** Owners are tried by their rank, the lowest first, and then in the order of their partition. */
+  rank(name: NodeName): number;
+  /** For each cell, one node with a mark may be skipped. Set only if nothing else is left out. */
+  readonly maySpare: boolean;
+  /** Nodes that are never skipped, because no other node may have their samples. */
+  readonly unsparable: ReadonlySet<NodeName>;
+  /** Nodes that failed or were slow recently during a read. They are read only if the others do not suffice. */
+  readonly suspects: ReadonlySet<NodeName>;
+  readonly counters?: Pick<ReadCounters, 'plannedPartitions'>;
+}
