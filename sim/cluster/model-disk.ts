@@ -14,6 +14,27 @@ export interface Append {
   readonly origin: SampleOrigin;
 }
 
+/** Samples by their keys. With thousands of partitions, those of one must be found without looking at all. */
+class IndexedSamples extends Map<string, Sample> {
+  readonly #partitionOf: (series: number) => number;
+  /** May also have keys that were deleted. */
+  readonly #keys: Set<string>[] = [];
+
+  constructor(partitionOfSeries: (series: number) => number) {
+    super();
+    this.#partitionOf = partitionOfSeries;
+  }
+
+  override set(key: string, sample: Sample): this {
+    (this.#keys[this.#partitionOf(sample.series)] ??= new Set()).add(key);
+    return super.set(key, sample);
+  }
+
+  of(partition: number): Sample[] {
+    return Array.from(this.#keys[partition] ?? [], (key) => this.get(key)).filter((sample) => sample !== undefined);
+  }
+}
+
 export class ModelDisk {
   storeId: string;
   /** How many appends have ever been synced. */
@@ -21,7 +42,7 @@ export class ModelDisk {
   /** The position at the last flush, and the keys of the samples that were appended since. */
   flushedPosition = 0;
   readonly head = new Set<string>();
-  readonly samples = new Map<string, Sample>();
+  readonly samples = new IndexedSamples((series) => this.partitionOf(series));
   /** Cells of samples from clients in WAL files that still exist. */
   readonly logCells = new Set<number>();
   readonly states = new Map<StateName, Uint8Array>();

@@ -16,6 +16,7 @@ import {
 } from '../../src/model/index.ts';
 import { hourMs, TimbalaError, windowMs } from '../../src/base/index.ts';
 import {
+  allFingerprints,
   type DecodedWrite,
   type DeleteRequest,
   type LocalStore,
@@ -381,24 +382,24 @@ export class ModelStore implements LocalStore {
     return (sample) => this.horizons.isCopied(sample) && !this.#isDeleted(sample, unsettled);
   }
 
-  #synced({ partitions, startMs, endMs, range }: Extent): Sample[] {
+  #synced(partition: number, { startMs, endMs, range }: Omit<Extent, 'partitions'>): Sample[] {
     const isVisible = this.#visibility();
-    return [...this.disk.samples.values()].filter(
-      (sample) =>
-        partitions.includes(this.disk.partitionOf(sample.series)) &&
-        sample.timestampMs >= startMs &&
-        sample.timestampMs < endMs &&
-        rangeBitsOf(sample.series) >= range.first &&
-        rangeBitsOf(sample.series) <= range.last &&
-        isVisible(sample),
-    );
+    return this.disk.samples
+      .of(partition)
+      .filter(
+        (sample) =>
+          sample.timestampMs >= startMs &&
+          sample.timestampMs < endMs &&
+          rangeBitsOf(sample.series) >= range.first &&
+          rangeBitsOf(sample.series) <= range.last &&
+          isVisible(sample),
+      );
   }
 
   digests(extent: Extent): Promise<WindowDigest[][]> {
     return this.#after(this.#delayMs(), () => {
-      const byPartition = Map.groupBy(this.#synced(extent), ({ series }) => this.disk.partitionOf(series));
       return Array.from(extent.partitions, (partition) => {
-        const samples = byPartition.get(partition) ?? [];
+        const samples = this.#synced(partition, extent);
         const windows = Map.groupBy(samples, ({ timestampMs }) => windowStartOf(timestampMs));
         return [...windows].map(([windowStartMs, held]) => ({
           windowStartMs,
@@ -410,13 +411,8 @@ export class ModelStore implements LocalStore {
 
   digestsOf(partitions: Uint32Array, startMs: number, endMs: number): Promise<Digest[]> {
     return this.#after(this.#delayMs(), () => {
-      const isVisible = this.#visibility();
-      const held = [...this.disk.samples.values()].filter(
-        ({ timestampMs }) => timestampMs >= startMs && timestampMs < endMs,
-      );
-      const byPartition = Map.groupBy(held, ({ series }) => this.disk.partitionOf(series));
       return Array.from(partitions, (partition) => {
-        const samples = byPartition.get(partition)?.filter(isVisible) ?? [];
+        const samples = this.#synced(partition, { startMs, endMs, range: allFingerprints });
         return this.#bugs.digestsByXor ? this.#xorDigest(samples) : digestOf(samples);
       });
     });
@@ -435,7 +431,7 @@ export class ModelStore implements LocalStore {
     // Each partition is read at another moment, like the chunks of the real store.
     for (const partition of extent.partitions) {
       await this.#after(this.#delayMs(), () => undefined);
-      const samples = this.#synced({ ...extent, partitions: Uint32Array.of(partition) });
+      const samples = this.#synced(partition, extent);
       for (let at = 0; at < samples.length; at += 20) yield this.#payload(samples.slice(at, at + 20));
     }
   }

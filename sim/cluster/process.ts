@@ -54,6 +54,8 @@ export const simTiming: Partial<ClusterTiming> = {
   hintAfterMs: 400,
   askDeadlineMs: 500,
   steadyMarksMs: 0,
+  stragglerMsMin: 20,
+  firstStragglerMsMin: 150,
   readDeadlineMs: 1000,
   readProbeAfterMs: 200,
   copyDeadlineMs: 1000,

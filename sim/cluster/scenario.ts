@@ -28,6 +28,8 @@ export interface Outcome {
   readonly readsAloneChecked: number;
   /** Plans that rested on recalled marks. */
   readonly readsEarly: number;
+  /** Reads that went on without a slow member. */
+  readonly readsSkipping: number;
   readonly correctionsChecked: number;
   readonly writesCount: number;
   readonly writesFailed: number;
@@ -420,6 +422,7 @@ export async function runScenario(seed: number, options: ScenarioOptions = {}): 
     readsWarned: checker.readsWarned,
     readsAloneChecked: checker.readsAloneChecked,
     readsEarly: cluster.processes.reduce((sum, { node }) => sum + (node?.counters().read.early ?? 0), 0),
+    readsSkipping: cluster.processes.reduce((sum, { node }) => sum + (node?.counters().read.slowSources ?? 0), 0),
     correctionsChecked: checker.correctionsChecked,
     writesCount: cluster.writesCount,
     writesFailed: cluster.writesFailed,

@@ -11,8 +11,14 @@ export const defaultClusterTiming = {
   askDeadlineMs: 2 * secondMs,
   /** Deadline for the marks of a member that did not respond recently, if a query can leave it out. */
   briefAskDeadlineMs: 250,
-  /** How long a member counts as one that did not respond recently. */
+  /** How long a member counts as one that did not respond recently, or as a straggler. */
   doubtMs: 10 * secondMs,
+  /** A read waits at least this long for its last member before it goes on without it… */
+  stragglerMsMin: 100,
+  /** …and this long if the member has not been late… */
+  firstStragglerMsMin: secondMs,
+  /** …within this time. */
+  lateRememberedMs: minuteMs,
   /** Reads assume the remembered marks only if these have not changed for this long. A wrong assumption wastes a read. */
   steadyMarksMs: secondMs,
   /**

@@ -15,6 +15,8 @@ export interface ReadCounters {
   /** Plans that were given up because something changed, or because a node failed. */
   stale: number;
   failedSources: number;
+  /** Reads that went on without a slow member. */
+  slowSources: number;
   /** Reads of other nodes that were answered, and those that were refused because too many were waiting. */
   served: number;
   refused: number;
@@ -34,6 +36,7 @@ export function noReads(): ReadCounters {
     bytes: 0,
     stale: 0,
     failedSources: 0,
+    slowSources: 0,
     served: 0,
     refused: 0,
     shared: 0,

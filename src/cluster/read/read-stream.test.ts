@@ -3,8 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import type { NodeName } from '../contracts.ts';
+import { defaultClusterTiming } from '../timing.ts';
 import { ClusterReadStream, type PlannedRead, PlanStale, type ReadHost, type RemoteRead } from './read-stream.ts';
 import type { Share } from './shares.ts';
+import { Stragglers, type StragglerWatch } from './stragglers.ts';
 
 const segments = [{ fromMs: 0, toMs: 9, partitions: Uint8Array.of(1) }];
 const share = (from: NodeName, isShared = false): Share => ({ from, segments, isShared });
@@ -50,6 +52,10 @@ class Host implements ReadHost {
         if (this.#play.isKept?.(attempt) === false) throw new PlanStale();
       },
     };
+  }
+
+  watch(): StragglerWatch {
+    return new Stragglers(this.clock, defaultClusterTiming).watch(() => false);
   }
 
   open(_planned: PlannedRead, { from }: Share, wanted: Uint8Array, _signal?: AbortSignal): RemoteRead {

@@ -1,5 +1,5 @@
 // One read of the cluster as a stream of events. It has at most one frame of each source in memory, so a slow reader slows its
-// sources down. If something changes in between (the topology, a drop, a failed node), a new attempt begins.
+// sources down. If something changes in between (the topology, a drop, a failed or slow node), a new attempt begins.
 import type { ReadSegment } from '../../model/index.ts';
 import { hasCode, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { Clock, Timer } from '../../ports/index.ts';
@@ -8,6 +8,7 @@ import { replicasCount } from '../decisions.ts';
 import type { AssumedMarks } from '../messages.ts';
 import type { ReadCounters } from './counters.ts';
 import type { Share } from './shares.ts';
+import type { StragglerWatch } from './stragglers.ts';
 import type { Excluded } from './survey.ts';
 
 /**
@@ -62,6 +63,9 @@ export class PlanStale extends Error {
   }
 }
 
+/** The source has not failed, but the others would be quicker without it. */
+export class SourceSlow extends PlanStale {}
+
 export interface PlannedRead {
   /** Its range is within that of the selection that was asked for. */
   readonly selection: ReadSelection;
@@ -76,6 +80,8 @@ export interface PlannedRead {
   readonly topologyHash: StateHash;
   readonly warnings: readonly string[];
   readonly isOfMinority?: boolean;
+  /** As in Survey. */
+  readonly maySpare?: boolean;
   readonly counters: ReadCounters;
   /** Throws PlanStale if the own share, or the basis of the plan, may have changed since. */
   demandUnchanged(): void;
@@ -91,8 +97,10 @@ export interface ReadHost {
   readonly clock: Clock;
   /** Throws PlanStale. */
   plan(excluded: Excluded): Promise<PlannedRead>;
-  /** Resolves when the members without a share have confirmed what the plan assumes. Throws PlanStale. */
-  confirm(planned: PlannedRead): Promise<void>;
+  /** Resolves when a member without a share has confirmed what the plan assumes. Throws PlanStale. */
+  confirm(name: NodeName, assumed: AssumedMarks): Promise<void>;
+  /** Finds no straggler unless `maySkip`. */
+  watch(maySkip: boolean): StragglerWatch;
   open(planned: PlannedRead, share: Share, wanted: Uint8Array, signal: AbortSignal): RemoteRead;
   noteStale(stale: PlanStale): void;
 }
@@ -193,12 +201,12 @@ export class ClusterReadStream implements ReadStream {
     for (let attempt = 0; attempt < attemptsMax && !this.#failure; attempt++) {
       try {
         const planned = await this.#host.plan(excluded);
-        // Connections end after a cut, or if a peer did not respond. Before an answer is given up, those peers are asked over
-        // new ones.
+        // Before an answer is given up, the excluded peers are asked again. They may only have been slow, or have lost a connection.
         const failedOnce =
           planned.warnings.length === 0 ? [] : [...excluded.keys()].filter((name) => !forgiven.has(name));
         if (failedOnce.length === 0) {
-          await this.#attempt(planned);
+          // After a failure, all others may be needed.
+          await this.#attempt(planned, planned.maySpare === true && forgiven.size === 0);
           return;
         }
         for (const name of failedOnce) {
@@ -222,7 +230,7 @@ export class ClusterReadStream implements ReadStream {
     throw new TimbalaError('READ_UNSETTLED', `the cluster changed during each of ${attemptsMax} attempts; try again`);
   }
 
-  async #attempt(planned: PlannedRead): Promise<void> {
+  async #attempt(planned: PlannedRead, maySkip: boolean): Promise<void> {
     if (this.#failure) return;
     const abort = (this.#abort = new AbortController());
     const { signal } = abort;
@@ -242,16 +250,31 @@ export class ClusterReadStream implements ReadStream {
       shared,
       ...(surveyNumber && { surveyNumber }),
     });
+    const watch = this.#host.watch(maySkip);
+    // The caller reads its own share meanwhile, which shows how heavy the read is.
+    void watch.awaiting(wanted);
     const reads = shares.map(async (share) => {
       const wantedHere = share.isShared ? (await wanted)?.get(share.from) : undefined;
-      if (!signal.aborted) await this.#forward(planned, share, wantedHere ?? selection.wanted, signal);
+      if (signal.aborted) return;
+      await this.#forward(
+        this.#host.open(planned, share, wantedHere ?? selection.wanted, signal),
+        share,
+        watch,
+        signal,
+      );
     });
+    const confirmations = [...(planned.assumed ?? [])]
+      .filter(([name]) => !others.includes(name))
+      .map(([name, assumed]) => watch.awaiting(this.#host.confirm(name, assumed), name));
     try {
-      await Promise.all([told, this.#host.confirm(planned), ...reads]);
+      const straggler = await Promise.race([Promise.all([told, ...confirmations, ...reads]), watch.straggler]);
+      if (typeof straggler === 'string') throw new SourceSlow(straggler, 'it is slow');
     } catch (error) {
       // Stops the sources that are still reading.
       abort.abort();
       throw error;
+    } finally {
+      watch.end();
     }
     this.#abort = undefined;
     await this.#drained();
@@ -262,14 +285,17 @@ export class ClusterReadStream implements ReadStream {
   }
 
   /** Offers one node's share, frame by frame. */
-  async #forward(planned: PlannedRead, share: Share, wanted: Uint8Array, signal: AbortSignal): Promise<void> {
-    const { from, isShared } = share;
-    const source = this.#host.open(planned, share, wanted, signal);
+  async #forward(
+    source: RemoteRead,
+    { from, isShared }: Share,
+    watch: StragglerWatch,
+    signal: AbortSignal,
+  ): Promise<void> {
     try {
       for (;;) {
-        const frame = await source.next();
+        const frame = await watch.awaiting(source.next(), from);
         if (!frame || signal.aborted) return;
-        if (frame.length > 0) await this.#offer({ kind: 'frame', from, isShared, frame });
+        if (frame.length > 0) await watch.awaiting(this.#offer({ kind: 'frame', from, isShared, frame }));
         if (signal.aborted) return;
       }
     } finally {

@@ -9,6 +9,7 @@ import { type NodeName, type ReadSelection, type Scope, type StateHash, windowSt
 import { replicasCount } from '../decisions.ts';
 import type { Exchange } from '../exchange.ts';
 import { commonFormats, type ToldFormats } from '../formats.ts';
+import type { AssumedMarks } from '../messages.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
 import { AloneMemory, mayBeServedAlone, planAlone, planWholeAlone } from './plan-alone.ts';
@@ -25,10 +26,12 @@ import {
   PlanStale,
   type ReadHost,
   type ReadStream,
+  SourceSlow,
 } from './read-stream.ts';
 import { ReadServer } from './serve.ts';
 import { SharedSurvey, surveyedMsMax } from './shared-survey.ts';
 import { sharesOf } from './shares.ts';
+import { Stragglers } from './stragglers.ts';
 import { type Excluded, type Survey, Surveyor } from './survey.ts';
 
 /** How many scopes one read moves to the front of the repair. */
@@ -90,6 +93,8 @@ export class ClusterReader {
   readonly #toldFormats: ToldFormats;
   readonly #marks: MarksExchange;
   readonly #surveyor: Surveyor;
+  /** Members that are slow to send samples. They may still be quick to tell their marks, so they are only avoided. */
+  readonly #stragglers: Stragglers;
   readonly #suspectUntilMs = new Map<NodeName, number>();
   readonly #sharedSurveys = new WeakMap<object, SharedSurvey>();
   #remembered = new TopologyMemory('');
@@ -111,6 +116,7 @@ export class ClusterReader {
     this.#partitionsCount = partitionsCount;
     this.#marks = new MarksExchange(state, exchange, toldFormats);
     this.#surveyor = new Surveyor(state, this.#marks, timing);
+    this.#stragglers = new Stragglers(state.clock, timing);
     // Its constructor registers it for the questions of other nodes.
     void new ReadServer(state, exchange, timing, this.counters, {
       hasMarks: (assumed) => this.#marks.areOwnAs(assumed),
@@ -131,14 +137,9 @@ export class ClusterReader {
     const host: ReadHost = {
       clock: this.#state.clock,
       plan: (excluded) => this.#plan(selection, () => survey(excluded), planHere),
-      noteStale: ({ source }) => {
-        this.counters.stale++;
-        this.#surveyor.unsettle();
-        if (source === undefined) return;
-        this.counters.failedSources++;
-        this.suspect(source);
-      },
-      confirm: (planned) => this.#confirm(planned, span),
+      noteStale: (stale) => this.#noteStale(stale),
+      confirm: (name, assumed) => this.#confirm(name, assumed, span),
+      watch: (maySkip) => this.#stragglers.watch((name) => maySkip && this.#maySkip(name)),
       open: (planned, share, wanted, signal) =>
         new ReadOfPeer(this.#state, this.#exchange, this.#timing, { planned, share, wanted, span }, signal),
     };
@@ -163,7 +164,7 @@ export class ClusterReader {
       return alone ?? planRead(input, this.#memory.plans);
     };
     try {
-      const survey = (): Promise<Survey> => this.#surveyor.survey(fromMs, toMs, new Map());
+      const survey = (): Promise<Survey> => this.#surveyor.survey(fromMs, toMs);
       return { ...(await this.#plan({ fromMs, toMs, wanted: new Uint8Array() }, survey, plan)), isAlone };
     } catch (error) {
       throw error instanceof PlanStale ? new TimbalaError('READ_UNSETTLED', 'the cluster has just changed') : error;
@@ -175,34 +176,46 @@ export class ClusterReader {
     { fromMs, toMs }: ReadSelection,
     { surveyOf, span }: ReadOptions,
   ): (excluded: Excluded) => Promise<Surveyed> {
+    const maySkip = (name: NodeName): boolean => this.#maySkip(name);
     let attemptsCount = 0;
     if (!surveyOf) {
       return async (excluded) =>
         (attemptsCount++ === 0 && this.#surveyor.recall(fromMs, toMs)) ||
-        this.#surveyor.survey(fromMs, toMs, excluded, span);
+        this.#surveyor.survey(fromMs, toMs, { excluded, maySkip, span });
     }
     const shared = this.#sharedSurveys.get(surveyOf) ?? new SharedSurvey();
     this.#sharedSurveys.set(surveyOf, shared);
     return (excluded) =>
       shared.get({ isFirst: attemptsCount++ === 0, excluded, topologyHash: this.#state.topology.hash }, () =>
-        this.#surveyor.survey(-surveyedMsMax, surveyedMsMax, excluded, span),
+        this.#surveyor.survey(-surveyedMsMax, surveyedMsMax, { excluded, maySkip, span }),
       );
   }
 
-  /** Lets the members that are not read confirm recalled marks. Throws PlanStale. */
-  async #confirm({ assumed, shares }: PlannedRead, span: Span | undefined): Promise<void> {
-    const unread = [...(assumed ?? [])].filter(([name]) => !shares.some(({ from }) => from === name));
-    await Promise.all(
-      unread.map(async ([name, marks]) => {
-        const isConfirmed = await this.#marks
-          .confirm(name, marks, this.#timing.askDeadlineMs, span)
-          .catch((error: unknown) => {
-            reportIfBug(error);
-            throw hasCode(error, 'PEER_CHANGED') ? new PlanStale() : new PlanStale(name, errorMessage(error));
-          });
-        if (!isConfirmed) throw new PlanStale();
-      }),
-    );
+  async #confirm(name: NodeName, assumed: AssumedMarks, span: Span | undefined): Promise<void> {
+    const isConfirmed = await this.#marks
+      .confirm(name, assumed, this.#timing.askDeadlineMs, span)
+      .catch((error: unknown) => {
+        reportIfBug(error);
+        throw hasCode(error, 'PEER_CHANGED') ? new PlanStale() : new PlanStale(name, errorMessage(error));
+      });
+    if (!isConfirmed) throw new PlanStale();
+  }
+
+  #noteStale(stale: PlanStale): void {
+    this.counters.stale++;
+    this.#surveyor.unsettle();
+    if (stale instanceof SourceSlow) this.counters.slowSources++;
+    else if (stale.source !== undefined) {
+      this.counters.failedSources++;
+      this.suspect(stale.source);
+    }
+  }
+
+  /** Whether all other stores together surely have, and can read, every acknowledged sample of this member. */
+  #maySkip(name: NodeName): boolean {
+    const { clusterState, decisions, name: self } = this.#state;
+    const isOthersComplete = decisions.countedLostStores(clusterState).length === 0 && !this.#suspects().has(self);
+    return isOthersComplete && clusterState.members.some((member) => member.name === name && member.alone === 0);
   }
 
   /** For a while reads avoid a node that failed or can't read all that it has, if others suffice. */
@@ -245,8 +258,9 @@ export class ClusterReader {
       throw new TimbalaError('READ_NOT_MEMBER', `${name} is not a member of the cluster now; try another node`);
     }
     this.counters.plans++;
-    const { heard, warnings: missing, maySpare, surveyNumber, assumed } = await survey();
+    const { heard, warnings: missing, maySpare, hasSkipped, surveyNumber, assumed } = await survey();
     if (assumed) this.counters.early++;
+    if (hasSkipped) this.counters.slowSources++;
     this.#demandTopology(topology.hash);
     const planned = plan({
       fromMs: selection.fromMs,
@@ -275,6 +289,7 @@ export class ClusterReader {
       shares: sharesOf(sources, name, own, selection.toMs - selection.fromMs),
       dropsCounts,
       assumed,
+      maySpare,
       surveyNumber,
       topologyHash: topology.hash,
       warnings,
@@ -291,7 +306,8 @@ export class ClusterReader {
   #suspects(): Set<NodeName> {
     const nowMs = this.#state.clock.monotonicMs();
     for (const [name, untilMs] of this.#suspectUntilMs) if (untilMs <= nowMs) this.#suspectUntilMs.delete(name);
-    return new Set([...this.#suspectUntilMs.keys()].sort());
+    const { current } = this.#stragglers;
+    return new Set([...this.#suspectUntilMs.keys(), ...(current === undefined ? [] : [current])]);
   }
 
   #planner(selection: ReadSelection, alone: StepReach | undefined): (input: PlanInput) => ReadPlan {

@@ -49,7 +49,7 @@ function surveyorOf(silent: ReadonlySet<string>, afterwards: (asked: readonly st
     /** The members that it asked, and whether something may be missing. */
     survey: async (): Promise<[string, boolean]> => {
       asked.length = 0;
-      const { warnings } = await surveyor.survey(0, 1, new Map());
+      const { warnings } = await surveyor.survey(0, 1);
       return [asked.join(', '), warnings.length > 0];
     },
   };

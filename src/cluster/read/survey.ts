@@ -1,5 +1,6 @@
 // The first half of a read: asks every member for its dirty marks in the range, before any data is read. The result says which
-// members answered, and whether the answer may leave out the rest.
+// members answered, and whether the answer may leave out the rest. A straggler is left out like a member that is down, but only as long
+// as nothing else is missing.
 //
 // While nothing changes, a read *recalls* the marks instead of asking first. Such a survey is only an assumption, until each member
 // has confirmed that its marks have been the same ever since it told them. They were then so when the read began, before any data
@@ -11,6 +12,7 @@ import type { Member } from '../cluster-state/index.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
 import type { HeardNode, MarksExchange } from './marks-exchange.ts';
+import { Stragglers } from './stragglers.ts';
 
 export interface Survey {
   readonly heard: ReadonlyMap<NodeName, HeardNode>;
@@ -18,6 +20,8 @@ export interface Survey {
   readonly warnings: readonly string[];
   /** Nothing is left out, so one node with a mark may be skipped. */
   readonly maySpare: boolean;
+  /** A member is left out because it is slow. */
+  readonly hasSkipped?: boolean;
   /** Of a recalled survey: what each other member has to confirm. */
   readonly assumed?: ReadonlyMap<NodeName, AssumedMarks>;
 }
@@ -25,10 +29,18 @@ export interface Survey {
 /** Why a member counts as unheard, by its name. */
 export type Excluded = ReadonlyMap<NodeName, string>;
 
+export interface SurveyOptions {
+  readonly excluded?: Excluded;
+  /** Whether the read could do without this member, if it is the only one. By default, slow members are waited for. */
+  readonly maySkip?: (name: NodeName) => boolean;
+  readonly span?: Span | undefined;
+}
+
 export class Surveyor {
   readonly #state: NodeState;
   readonly #marks: MarksExchange;
   readonly #timing: ClusterTiming;
+  readonly #stragglers: Stragglers;
   readonly #doubtedUntilMs = new Map<NodeName, number>();
   /** Since when all members have answered with marks that were known. Infinite if the last answers were not so. */
   #steadySinceMs = Number.POSITIVE_INFINITY;
@@ -37,6 +49,7 @@ export class Surveyor {
     this.#state = state;
     this.#marks = marks;
     this.#timing = timing;
+    this.#stragglers = new Stragglers(state.clock, timing);
   }
 
   /** The marks as members told them last; undefined if they are unlikely to be confirmed. */
@@ -64,7 +77,8 @@ export class Surveyor {
   /**
    * Asks every member except the excluded ones. The cluster state may change meanwhile: compare the topology before and after.
    */
-  async survey(fromMs: number, toMs: number, excluded: Excluded, span?: Span): Promise<Survey> {
+  async survey(fromMs: number, toMs: number, options: SurveyOptions = {}): Promise<Survey> {
+    const { excluded = new Map<NodeName, string>(), maySkip = () => false, span } = options;
     const { clusterState, decisions } = this.#state;
     const { changesCount } = this.#marks;
     const heard = new Map<NodeName, HeardNode>();
@@ -78,7 +92,8 @@ export class Surveyor {
         unheard.delete(name);
       } catch (error) {
         reportIfBug(error);
-        unheard.set(name, errorMessage(error));
+        // A straggler may have been asked twice.
+        if (!heard.has(name)) unheard.set(name, errorMessage(error));
       }
     };
     const lostStores = decisions.countedLostStores(clusterState);
@@ -86,22 +101,41 @@ export class Surveyor {
       decisions.mayLeaveOut(unheard.size + lostStores.length) &&
       clusterState.members.every(({ name, alone }) => alone === 0 || heard.has(name));
 
-    const { askDeadlineMs, briefAskDeadlineMs } = this.#timing;
-    const doubted = new Set(clusterState.members.filter(({ name }) => this.#isDoubted(name)));
-    await Promise.all(
-      clusterState.members.map((member) => ask(member, doubted.has(member) ? briefAskDeadlineMs : askDeadlineMs)),
-    );
+    const skipped = await this.#askAll(ask, (name) => excluded.size + unheard.size === 0 && maySkip(name));
+    if (skipped !== undefined) unheard.set(skipped, 'it is slow');
     if (!isComplete()) {
       // A member that is only slow should not make an answer incomplete.
       const again = clusterState.members.filter(({ name }) => unheard.has(name) && !excluded.has(name));
-      await Promise.all(again.map((member) => ask(member, askDeadlineMs)));
+      await Promise.all(again.map((member) => ask(member, this.#timing.askDeadlineMs)));
     }
     const warnings = isComplete()
       ? []
       : [...this.#missing(clusterState.members, unheard), ...lostStores.map(lostStoreText)];
     if (unheard.size > 0 || this.#marks.changesCount !== changesCount) this.unsettle();
     else this.#steadySinceMs = Math.min(this.#steadySinceMs, this.#state.clock.monotonicMs());
-    return { heard: ordered(heard), warnings, maySpare: unheard.size + lostStores.length === 0 };
+    const hasSkipped = skipped !== undefined && !heard.has(skipped);
+    return { heard: ordered(heard), warnings, hasSkipped, maySpare: unheard.size + lostStores.length === 0 };
+  }
+
+  /** Resolves when all members have answered or failed, or else with the straggler that was not waited for. */
+  async #askAll(
+    ask: (member: Member, deadlineMs: number) => Promise<void>,
+    maySkip: (name: NodeName) => boolean,
+  ): Promise<NodeName | undefined> {
+    const { askDeadlineMs, briefAskDeadlineMs } = this.#timing;
+    const { current } = this.#stragglers;
+    const skipped = current !== undefined && maySkip(current) ? current : undefined;
+    const watch = this.#stragglers.watch((name) => skipped === undefined && maySkip(name));
+    const answers = this.#state.clusterState.members
+      .filter(({ name }) => name !== skipped)
+      .map((member) =>
+        watch.awaiting(ask(member, this.#isDoubted(member.name) ? briefAskDeadlineMs : askDeadlineMs), member.name),
+      );
+    try {
+      return await Promise.race([Promise.all(answers).then(() => skipped), watch.straggler]);
+    } finally {
+      watch.end();
+    }
   }
 
   #missing(members: readonly Member[], unheard: ReadonlyMap<NodeName, string>): string[] {

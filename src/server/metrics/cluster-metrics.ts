@@ -48,6 +48,7 @@ const readHelps: Helps<ClusterCounters['read']> = {
   bytes: 'Bytes of the frames that reads received from other nodes.',
   stale: 'Read plans abandoned because the cluster state or the repair backlog changed, or a node failed.',
   failedSources: 'Nodes that failed during a read and were left out.',
+  slowSources: 'Reads that did not wait for a slow node, because the others had the complete result.',
   served: 'Reads that this node served for other nodes.',
   refused: 'Reads of other nodes that this node refused because too many waited.',
 };
@@ -232,7 +233,7 @@ function statusFamilies(status: ClusterStatus): MetricFamily[] {
     ),
     family(
       'timbala_cluster_partitions',
-      'Partitions that this node owns, has samples of, and has samples of without owning them.',
+      'Partitions that this node owns, has samples of, and has yet to hand over to their owners.',
       byLabel('kind', { owned: partitions.owned, held: partitions.held, foreign: partitions.foreign }),
     ),
   ];
