@@ -38,6 +38,8 @@ export class ScrapeSite {
   /** All that were written, also those that have lost against a value. */
   readonly markers: WrittenSample[] = [];
   readonly misuses: string[] = [];
+  /** Of all members. A message goes to one other member, but a real write or read may go to all. */
+  readonly counts = { messages: 0, writes: 0, reads: 0 };
 
   constructor(world: SimWorld, targets: readonly SimTarget[], membersCount: number, setup: MemberSetup) {
     this.world = world;
@@ -135,7 +137,7 @@ export class SimMember {
   }
 
   #portsOf(clock: Clock, clocks: Clocks): ScrapePorts {
-    const { world, members, orders } = this.#site;
+    const { world, members, orders, counts } = this.#site;
     const names = new Set(members.map(({ name }) => name));
     return {
       clock,
@@ -151,6 +153,7 @@ export class SimMember {
           aheadMs: clocks.aheadOfMedianMs(names),
         }),
         tell: (messages) => {
+          counts.messages += messages.size;
           for (const { name, process } of this.#reachable) {
             const [sentMs, askedMs] = [clock.nowMs(), world.nowMs];
             process?.clock.setTimer(1 + 20 * world.random.float(), () => {
@@ -181,6 +184,7 @@ export class SimMember {
     };
     const select: ScrapeStorage['select'] = async (_, matchers, fromMs, toMs) => {
       site.checkTimes(fromMs, toMs);
+      site.counts.reads++;
       await reach();
       return [...site.series.values()]
         .filter(({ labels }) => matchers.every((matcher) => matcher.matchesLabels(labels)))
@@ -193,6 +197,7 @@ export class SimMember {
     return {
       append: async (_, body) => {
         const samples = writtenSamples(unwrapSnappy(body, mib));
+        site.counts.writes++;
         await reach();
         site.store(this.#setup.plant.stored?.(samples, clock.nowMs()) ?? samples);
         await reach();

@@ -158,7 +158,7 @@ export class Scraper {
     this.#bySeries = Map.groupBy(this.runs.values(), ({ target }) => seriesKeyOf(target));
     for (const twins of this.#bySeries.values()) markTwinsInJob(twins);
     for (const run of this.runs.values()) if (!run.isGone && !known.has(run)) run.noteFound();
-    team.beat(this.runs.values().reduce((shortest, { target }) => Math.min(shortest, target.intervalMs), Infinity));
+    team.announce(this.runs.values().reduce((shortest, { target }) => Math.min(shortest, target.intervalMs), Infinity));
   }
 
   #start(target: ScrapeTarget): TargetRun {

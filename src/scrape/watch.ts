@@ -11,6 +11,8 @@ import type { MemberBrief } from './sharing/team.ts';
 import type { RunContext, TargetRun } from './target-run.ts';
 
 const lookMs = 10 * secondMs;
+/** The members together check about so many targets for another writer at each look. A check is a read, which asks every member. */
+const checksPerLook = 3;
 /** Longer than discoveries and a rollout usually take. */
 const patienceMs = 10 * minuteMs;
 
@@ -64,7 +66,13 @@ export class ScrapeWatch {
     const nextLookMs = team.clock.nowMs() + lookMs;
     for (const run of this.#state.runs.values())
       if (this.#differences.has(run.target.job.name)) run.aloneSinceMs = Math.max(run.aloneSinceMs, nextLookMs);
-    void this.#lookForOtherWriter(this.#doubled ?? scraped[Math.floor(this.#ports.random.float() * scraped.length)]);
+    void this.#lookForOtherWriter(this.#doubled ?? this.#drawForCheck(scraped));
+  }
+
+  /** A node that scrapes a small share of the targets often draws none. */
+  #drawForCheck(scraped: readonly TargetRun[]): TargetRun | undefined {
+    const lotsCount = Math.max(scraped.length, this.#state.runs.size / checksPerLook);
+    return scraped[Math.floor(this.#ports.random.float() * lotsCount)];
   }
 
   /** Retention trusts the clock only as far as senders confirm it. Scraped samples have the node's own time, so the targets must. */

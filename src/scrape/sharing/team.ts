@@ -73,6 +73,7 @@ export class ScrapeTeam {
   readonly #claimed = new Map<ScrapeTarget, number>();
   #topology: ScrapeTopology = { hash: '', self: '', orders: [] };
   #beatMs = turnMsOf(Infinity) / 2;
+  #announced = '';
   #timer: Timer | undefined;
   #dueMs = Infinity;
   #stalledMs = 0;
@@ -132,10 +133,18 @@ export class ScrapeTeam {
     }
   }
 
+  /** To be called after each update of the targets. Most updates of a busy discovery change none, and those cost no message. */
+  announce(shortestIntervalMs: number): void {
+    this.#beatMs = turnMsOf(shortestIntervalMs) / 2;
+    const announced = JSON.stringify([this.#topology.hash, this.#beatMs, this.#listener.brief().jobs]);
+    if (announced === this.#announced) return;
+    this.#announced = announced;
+    this.beat();
+  }
+
   /** Tells the others now, and from then on as often as the shortest interval needs it. */
-  beat(shortestIntervalMs?: number): void {
+  beat(): void {
     const { clock } = this.#ports;
-    if (shortestIntervalMs !== undefined) this.#beatMs = turnMsOf(shortestIntervalMs) / 2;
     this.#stalledMs = this.stalledMs;
     this.#timer?.cancel();
     const delayMs = untilTickMs(clock, this.#beatMs);
