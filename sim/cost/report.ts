@@ -3,7 +3,7 @@ import { minuteMs } from '../../src/base/index.ts';
 import { type CostScenario, costScenarios, type Figure } from './scenarios.ts';
 import { WideCluster } from './wide-cluster.ts';
 
-export const judgedSizes = [8, 30];
+const judgedSizes = [8, 30];
 
 export const isMissed = ({ value, min = value, max = value }: Figure): boolean => !(value >= min && value <= max);
 

@@ -1,5 +1,5 @@
 // Scripted scenarios that judge what a wide cluster spends. Each gets a cluster at rest, and returns its counts with their limits.
-import { hourMs, minuteMs, secondMs } from '../../src/base/index.ts';
+import { minuteMs, secondMs, windowMs } from '../../src/base/index.ts';
 import type { WideCluster } from './wide-cluster.ts';
 
 export interface Figure {
@@ -80,10 +80,11 @@ const hintsForHours: CostScenario = async (wide) => {
 };
 
 const lateSamples: CostScenario = async (wide) => {
-  const readsCount = 6;
-  // The layers of marks are large, and repair leaves them alone for the few seconds of this scenario.
+  const readsCount = 10;
+  // Repair leaves a window alone for some minutes after its end, so only the writes change its marks.
+  await wide.pass(windowMs - (wide.cluster.nowMs % windowMs) + 5 * secondMs);
   const step = async (seriesCount: number): Promise<void> => {
-    wide.write(1, seriesCount, 2 * hourMs);
+    wide.write(1, seriesCount, minuteMs);
     await wide.pass(200);
     await wide.read(0);
   };
@@ -110,6 +111,7 @@ const slowMember: CostScenario = async (wide) => {
   await warmUp(wide);
   const usualMs = await wide.read(0);
   for (const processor of wide.processors.slice(-1)) processor.slowness = 1000;
+  await warmUp(wide);
   const timesMs: number[] = [];
   await repeat(100, async () => {
     await wide.pass(250);

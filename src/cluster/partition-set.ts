@@ -21,7 +21,8 @@ export class PartitionSet {
   /** One bit for each partition, little-endian. Those beyond its end are not in the set. */
   toBitmap(): Uint8Array {
     const bitmap = new Uint8Array(this.#has.length / 8);
-    for (const partition of this) addPartition(bitmap, partition);
+    for (let partition = 0; partition < this.#has.length; partition++)
+      if (this.has(partition)) addPartition(bitmap, partition);
     return bitmap;
   }
 

@@ -183,6 +183,27 @@ suite('replica store', () => {
       assert.notEqual(a.store.id, b.store.id);
     });
 
+    test(`the store tells what is flushed, and a drop from parts leaves the head alone (${name})`, async () => {
+      const a = await open(new SimDisk());
+      const { clock, store } = a;
+      const { ingester } = a.replica.storage;
+      store.onLogCut = () => new Uint8Array();
+      await writeTo([a], [sample(1, startMs - 2000)]);
+      const { position } = store;
+      await clock.advance(20_000);
+      assert.ok(store.flushedPosition < position);
+      await clock.runUntil(ingester.flushNow());
+      await writeTo([a], [sample(1, startMs - 1000)]);
+      await clock.advance(20_000);
+      assert.ok(position <= store.flushedPosition && store.flushedPosition < store.position);
+      const { generation } = ingester.status();
+      const [partition = 0] = await clock.runUntil(store.heldPartitions());
+      await clock.runUntil(store.dropPartition(partition, 'parts'));
+      assert.equal(ingester.status().generation, generation);
+      await clock.runUntil(ingester.flushNow());
+      assert.deepEqual([...contents([await read(a)]).keys()], [`1 ${startMs - 1000}`]);
+    });
+
     test(`a scan copies a partition, a drop removes it, and deletes apply to samples that are copied later (${name})`, async () => {
       const [a, b] = [await open(new SimDisk()), await open(new SimDisk(), 2)];
       for (const { store } of [a, b]) store.onLogCut = () => new Uint8Array();

@@ -10,7 +10,7 @@ const loopedMax = 256;
 type Visit = (partition: number) => void;
 
 /** A missing layer has no marks. A partition may be visited twice. */
-export function forEachDifference(visit: Visit, first = noMarks, second = noMarks): void {
+export function forEachDifference(visit: Visit, first: HeardLayer, second = noMarks): void {
   if (first === second) return;
   // Otherwise equal numbers may stand for different lists, and every mark counts as changed.
   const comparedCount = haveSameNumbers(first, second) ? Math.min(first.lists.length, second.lists.length) : 0;

@@ -81,7 +81,7 @@ test('a changed mark costs its partition, and a new suspect those that it owns, 
       tables[0]?.markWritten([cellKey(partition, windowMs)]);
       assert.deepEqual([plannedCount(), plannedCount()], [1, 0]);
     }
-    assert.ok(plannedCount(['c']) < 30_010);
+    assert.ok(plannedCount(['c']) <= 30_003);
     assert.deepEqual([plannedCount(), plannedCount(['c'])], [0, 0]);
   }
 });
@@ -100,7 +100,7 @@ test('partitions are taken for alike only where all that was told of them is', (
   }).of(inputOf([], { heard, partitionsCount: 1000 }), [0]);
   for (const [at, { lists }] of layers.entries()) {
     const odd = [...lists.keys()].filter((partition) => (lists[partition] ?? 0) % 2 === 1);
-    assert.deepEqual([...partitionsIn(shares.get(`n${at}`)?.bitmap ?? new Uint8Array())], odd);
+    assert.deepEqual([...partitionsIn(shares.get(`n${at}`) ?? new Uint8Array())], odd);
   }
   assert.ok(decidedCount <= 600 + ownerSets.length);
 });

@@ -1,12 +1,13 @@
 // Remembers which nodes serve which partitions, and derives each assignment from the most similar one before. So a changed mark
 // costs the work of its partition, and a new suspect that of the partitions which it owns or marks. Everything is worked out only
-// for the first read under a topology, and for the first one without a certain member.
+// for the first read after the owners have changed, for the first one without a certain member, and when most marks differ.
 //
 // Layers of marks never change, and are recognised by their identity. Bitmaps that were given out never change either.
+import { addPartition, holdsPartition } from '../../base/index.ts';
 import type { NodeName } from '../contracts.ts';
 import type { OwnerToken } from '../decisions.ts';
 import { forEachDifference, type HeardLayer } from '../marks/index.ts';
-import { CopiedOnWrite } from './bitmaps.ts';
+import { areEqual, without } from './bitmaps.ts';
 import type { HeardMarks, PlanInput } from './plan-input.ts';
 
 /** After an outage of days, many windows have marks, and each query looks at all of them. */
@@ -26,8 +27,9 @@ export type ChooseSources = (input: PlanInput, owners: readonly NodeName[], mark
 
 export interface PartitionAssignment {
   /** None is empty. */
-  readonly shares: ReadonlyMap<NodeName, Readonly<CopiedOnWrite>>;
-  readonly ownerless: Readonly<CopiedOnWrite>;
+  readonly shares: ReadonlyMap<NodeName, Uint8Array>;
+  readonly ownerless: Uint8Array;
+  readonly ownerlessCount: number;
 }
 
 /** All on which an assignment depends. */
@@ -45,7 +47,7 @@ interface Remembered extends Basis {
   readonly assignment: PartitionAssignment;
 }
 
-/** Valid for one topology and one reading node. */
+/** Valid for one reading node, as long as the owners are the same. */
 export class Assignments {
   readonly #choose: ChooseSources;
   /** The last used comes first. */
@@ -59,12 +61,14 @@ export class Assignments {
   of(input: PlanInput, windowStarts: readonly number[]): PartitionAssignment {
     const basis = basisOf(input, windowStarts);
     const { base, isSuperseded } = this.#nearest(basis);
-    const changed = base
-      ? changedPartitions(input, base, basis)
-      : Array.from({ length: input.partitionsCount }, (_, at) => at);
-    const assignment =
-      base && changed.length === 0 ? base.assignment : this.#workOut(input, basis, changed, base?.assignment);
-    if (input.counters) input.counters.plannedPartitions += changed.length;
+    const changed = base && changedPartitions(input, base, basis);
+    const assignment = changed
+      ? this.#workOut(input, basis, changed, base.assignment)
+      : this.#workOut(
+          input,
+          basis,
+          new Uint16Array(input.partitionsCount).map((_, partition) => partition),
+        );
     const others = isSuperseded ? this.#known.filter((each) => each !== base) : this.#known;
     this.#known = [{ ...basis, assignment }, ...others.slice(0, assignmentsRemembered - 1)];
     return assignment;
@@ -85,33 +89,45 @@ export class Assignments {
   #workOut(
     input: PlanInput,
     { marks }: Basis,
-    partitions: readonly number[],
-    base: PartitionAssignment | undefined,
+    partitions: Uint16Array,
+    base?: PartitionAssignment,
   ): PartitionAssignment {
-    const empty = { bitmap: new Uint8Array((input.partitionsCount + 7) >> 3), count: 0 };
-    const shares = new Map(
-      Array.from(marks.keys(), (name) => [name, new CopiedOnWrite(base?.shares.get(name) ?? empty)]),
-    );
-    const ownerless = new CopiedOnWrite(base?.ownerless ?? empty);
-    const outdated = base ? [...shares.values(), ownerless] : [];
+    if (base && partitions.length === 0) return base;
+    if (input.counters) input.counters.plannedPartitions += partitions.length;
+    const empty = new Uint8Array((input.partitionsCount + 7) >> 3);
+    const kept = (bitmap: Uint8Array | undefined): Uint8Array => (bitmap ? without(bitmap, partitions) : empty.slice());
+    const shares = new Map(Array.from(marks.keys(), (name) => [name, kept(base?.shares.get(name))]));
+    const ownerless = kept(base?.ownerless);
     const layers = [...marks].flatMap(([name, own]) => Array.from(own.values(), (layer) => ({ name, layer })));
     const kinds = kindsOf(partitions, layers);
-    const decided = new Map<readonly NodeName[], Map<number, readonly CopiedOnWrite[]>>();
+    const decided = new Map<readonly NodeName[], Map<number, readonly Uint8Array[]>>();
     for (let index = 0; index < partitions.length; index++) {
-      const [partition, kind] = [partitions[index] as number, kinds[index] as number];
+      const partition = partitions[index] as number;
+      const kind = kinds[index] as number;
       const owners = input.owners(partition);
       let byKind = decided.get(owners);
       if (!byKind) decided.set(owners, (byKind = new Map()));
       let holders = byKind.get(kind);
       if (!holders) {
         const { sources, isOwnerless } = this.#choose(input, owners, markersOf(partition, layers));
-        holders = [...sources.map((name) => shares.get(name) as CopiedOnWrite), ...(isOwnerless ? [ownerless] : [])];
+        holders = [...sources.map((name) => shares.get(name) as Uint8Array), ...(isOwnerless ? [ownerless] : [])];
         byKind.set(kind, holders);
       }
-      for (const each of outdated) if (!holders.includes(each)) each.set(partition, false);
-      for (const each of holders) each.set(partition, true);
+      for (const bitmap of holders) addPartition(bitmap, partition);
     }
-    return { shares: new Map([...shares].filter(([, { count }]) => count > 0)), ownerless };
+    for (const [name, bitmap] of shares) {
+      const before = base?.shares.get(name);
+      if (areEqual(bitmap, empty)) shares.delete(name);
+      // What was derived from a bitmap is remembered by its identity (shares.ts).
+      else if (before && areEqual(bitmap, before)) shares.set(name, before);
+    }
+    const countIn = (bitmap: Uint8Array = empty): number =>
+      areEqual(bitmap, empty) ? 0 : partitions.filter((partition) => holdsPartition(bitmap, partition)).length;
+    return {
+      shares,
+      ownerless,
+      ownerlessCount: (base?.ownerlessCount ?? 0) - countIn(base?.ownerless) + countIn(ownerless),
+    };
   }
 }
 
@@ -132,21 +148,28 @@ function basisOf({ heard, maySpare, unsparable, suspects }: PlanInput, windowSta
   return { terms, suspects: suspects.intersection(heard), windows, marks };
 }
 
-function changedPartitions(input: PlanInput, before: Basis, now: Basis): number[] {
-  const changed = new Set<number>();
+/** Undefined if they are more than half of all: to begin from nothing is quicker then. */
+function changedPartitions({ partitionsCount, owners }: PlanInput, before: Basis, now: Basis): Uint16Array | undefined {
+  const changed: number[] = [];
+  let seen: Uint8Array | undefined;
   const add = (partition: number): void => {
-    if (partition < input.partitionsCount) changed.add(partition);
+    seen ??= new Uint8Array((partitionsCount + 7) >> 3);
+    if (partition >= partitionsCount || holdsPartition(seen, partition)) return;
+    addPartition(seen, partition);
+    changed.push(partition);
   };
-  for (const start of before.windows.union(now.windows)) {
-    for (const [name, layers] of now.marks)
-      forEachDifference(add, before.marks.get(name)?.get(start), layers.get(start));
+  for (const [name, layers] of now.marks) {
+    const earlier = before.marks.get(name);
+    for (const [start, layer] of layers) forEachDifference(add, layer, earlier?.get(start));
+    for (const [start, layer] of earlier ?? []) if (!layers.has(start)) forEachDifference(add, layer);
+    if (before.suspects.has(name) !== now.suspects.has(name)) {
+      for (const layer of layers.values()) forEachDifference(add, layer);
+      for (let partition = 0; partition < partitionsCount; partition++)
+        if (owners(partition).includes(name)) add(partition);
+    }
+    if (2 * changed.length > partitionsCount) return undefined;
   }
-  for (const name of before.suspects.symmetricDifference(now.suspects)) {
-    for (const layer of now.marks.get(name)?.values() ?? []) forEachDifference(add, layer);
-    for (let partition = 0; partition < input.partitionsCount; partition++)
-      if (input.owners(partition).includes(name)) add(partition);
-  }
-  return [...changed];
+  return Uint16Array.from(changed);
 }
 
 type NamedLayers = readonly { readonly name: NodeName; readonly layer: HeardLayer }[];
@@ -161,7 +184,7 @@ function markersOf(partition: number, layers: NamedLayers): Markers {
 }
 
 /** A number for each partition, equal if all layers have the same marks for it: the list numbers of the layers are its digits. */
-function kindsOf(partitions: readonly number[], layers: NamedLayers): Float64Array {
+function kindsOf(partitions: Uint16Array, layers: NamedLayers): Float64Array {
   const kinds = new Float64Array(partitions.length);
   let kindsCount = 1;
   for (const { layer } of layers) {

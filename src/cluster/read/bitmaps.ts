@@ -1,5 +1,4 @@
 // Sets of partitions as plans have them: a bit each. Undefined stands for no partition.
-import { holdsPartition } from '../../base/index.ts';
 
 export const intersection = (first: Uint8Array, second: Uint8Array): Uint8Array | undefined => masked(first, second, 0);
 export const difference = (first: Uint8Array, second: Uint8Array): Uint8Array | undefined =>
@@ -18,22 +17,11 @@ export function* partitionsIn(bitmap: Uint8Array): Generator<number> {
   }
 }
 
-/** Changes a bitmap that others may be using. It is copied when a bit differs for the first time. */
-export class CopiedOnWrite {
-  bitmap: Uint8Array;
-  /** The number of partitions in it. */
-  count: number;
-  #isCopy = false;
+export const areEqual = (first: Uint8Array, second: Uint8Array): boolean => Buffer.compare(first, second) === 0;
 
-  constructor({ bitmap, count }: Pick<CopiedOnWrite, 'bitmap' | 'count'>) {
-    this.bitmap = bitmap;
-    this.count = count;
-  }
-
-  set(partition: number, isHeld: boolean): void {
-    if (holdsPartition(this.bitmap, partition) === isHeld) return;
-    if (!this.#isCopy) [this.bitmap, this.#isCopy] = [this.bitmap.slice(), true];
-    this.bitmap[partition >> 3] = (this.bitmap[partition >> 3] as number) ^ (1 << (partition & 7));
-    this.count += isHeld ? 1 : -1;
-  }
+/** Returns a copy, even if it is empty. */
+export function without(bitmap: Uint8Array, partitions: Uint16Array): Uint8Array {
+  const rest = bitmap.slice();
+  for (const partition of partitions) rest[partition >> 3] = (rest[partition >> 3] as number) & ~(1 << (partition & 7));
+  return rest;
 }

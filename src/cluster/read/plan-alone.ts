@@ -70,9 +70,7 @@ export function planAlone(
 }
 
 function planOf({ fromMs, toMs, shares }: Stretch): ReadPlan {
-  const sources = new Map(
-    Array.from(shares, ([name, { bitmap: partitions }]) => [name, [{ fromMs, toMs, partitions }]]),
-  );
+  const sources = new Map(Array.from(shares, ([name, partitions]) => [name, [{ fromMs, toMs, partitions }]]));
   return { sources, ownerlessCount: 0 };
 }
 
@@ -90,8 +88,8 @@ function* stretchesOf(input: PlanInput, memory: AloneMemory): Generator<Stretch>
   // Each may need two assignments. More could not be remembered, and every query would work them out again.
   if (2 * segments.length > assignmentsRemembered) return;
   const stretchOf = (fromMs: number, toMs: number, windowStarts: readonly number[]): Stretch | undefined => {
-    const { shares, ownerless } = memory.of(input, windowStarts);
-    return ownerless.count === 0 ? { fromMs, toMs, windowStarts, shares } : undefined;
+    const { shares, ownerlessCount } = memory.of(input, windowStarts);
+    return ownerlessCount === 0 ? { fromMs, toMs, windowStarts, shares } : undefined;
   };
   for (const [fromMs, toMs] of segments) {
     const alone = stretchOf(fromMs, toMs, [windowStartOf(fromMs)]);

@@ -76,12 +76,12 @@ export function planRead(input: PlanInput, memory: PlanMemory = new PlanMemory()
   const end = (): void => {
     if (!last) return;
     const { plan, fromMs, toMs } = last;
-    for (const [name, { bitmap: partitions }] of plan.shares) {
+    for (const [name, partitions] of plan.shares) {
       const segments = sources.get(name) ?? [];
       segments.push({ fromMs, toMs, partitions });
       sources.set(name, segments);
     }
-    ownerlessCount += plan.ownerless.count;
+    ownerlessCount += plan.ownerlessCount;
   };
   for (const [fromMs, toMs] of segmentsOf(input.fromMs, input.toMs, input.heard)) {
     const plan = memory.of(input, [windowStartOf(fromMs)]);

@@ -5,13 +5,14 @@
 import type { ReadSegment } from '../../model/index.ts';
 import { errorMessage, hasCode, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
 import type { StepReach } from '../../promql/index.ts';
-import { type NodeName, type ReadSelection, type Scope, type StateHash, windowStartOf } from '../contracts.ts';
+import { type NodeName, type ReadSelection, type Scope, windowStartOf } from '../contracts.ts';
 import { replicasCount } from '../decisions.ts';
 import type { Exchange } from '../exchange.ts';
 import { commonFormats, type ToldFormats } from '../formats.ts';
 import type { AssumedMarks } from '../messages.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
+import type { Topology } from '../topology.ts';
 import { AloneMemory, mayBeServedAlone, planAlone, planWholeAlone } from './plan-alone.ts';
 import { partitionsIn } from './bitmaps.ts';
 import { noReads } from './counters.ts';
@@ -70,16 +71,16 @@ export interface ReadOptions {
 
 type Surveyed = Survey & Pick<PlannedRead, 'surveyNumber'>;
 
-/** Results that were derived from the marks under one topology. */
+/** Results that were derived from the marks while the owners were those of one topology. */
 class TopologyMemory {
-  readonly topologyHash: StateHash;
+  readonly topology: Topology;
   readonly plans = new PlanMemory();
   readonly alone = new AloneMemory();
   /** Whether the node owns every partition, as in a cluster of three. */
   ownsAll: boolean | undefined;
 
-  constructor(topologyHash: StateHash) {
-    this.topologyHash = topologyHash;
+  constructor(topology: Topology) {
+    this.topology = topology;
   }
 }
 
@@ -97,7 +98,7 @@ export class ClusterReader {
   readonly #stragglers: Stragglers;
   readonly #suspectUntilMs = new Map<NodeName, number>();
   readonly #sharedSurveys = new WeakMap<object, SharedSurvey>();
-  #remembered = new TopologyMemory('');
+  #remembered: TopologyMemory | undefined;
   #hurryDueMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -335,10 +336,10 @@ export class ClusterReader {
     return memory.ownsAll;
   }
 
-  /** Plans of the current topology. */
+  /** Plans for the current owners. */
   get #memory(): TopologyMemory {
-    const { hash } = this.#state.topology;
-    if (this.#remembered.topologyHash !== hash) this.#remembered = new TopologyMemory(hash);
+    const { topology } = this.#state;
+    if (!this.#remembered?.topology.hasOwnersOf(topology)) this.#remembered = new TopologyMemory(topology);
     return this.#remembered;
   }
 
