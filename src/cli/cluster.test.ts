@@ -26,7 +26,7 @@ test('the status begins with its verdict, and lists members, work in progress, a
     retentionMs: 2 * yearMs,
     marks: { marksCount: 7, pairsCount: 7, partitionsCount: 0, dueCount: 3 },
     copyBytesPerSecondMax: 1,
-    partitions: { owned: 100, held: 40, foreign: 0 },
+    partitions: { owned: 100, held: 40, foreign: 0, delivered: 0 },
     members: [
       { ...member, name: 'a:7946', isSelf: true, isAlive: true },
       { ...member, name: 'b', zone: 'z', isAlive: false },
@@ -57,7 +57,7 @@ test('the status begins with its verdict, and lists members, work in progress, a
 
 test('a node whose store is no longer a member gets advice, and a short retention is shown in hours', () => {
   const page = { ...nobody, name: 'n', isReady: false, retentionMs: 2 * hourMs };
-  const partitions = { owned: 0, held: 5, foreign: 5 };
+  const partitions = { owned: 0, held: 5, foreign: 5, delivered: 0 };
   assert.match(
     statusText({ ...page, state: 'removed', partitions }),
     /retention 2 hours[^]*still sends 5 partitions to other nodes/,

@@ -15,8 +15,8 @@ export class KeptHints {
     this.#held = held;
   }
 
-  get count(): number {
-    return this.#undelivered.size + this.#delivered.size;
+  get deliveredCount(): number {
+    return this.#delivered.size;
   }
 
   /** The partition is held because of hints alone. */

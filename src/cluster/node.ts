@@ -304,7 +304,7 @@ export class ClusterNode {
   status(): ClusterStatus {
     return clusterStatus(this.state, this.#isAlive, this.#toldFormats, {
       dueCount: this.#backlogStatus().dueCount,
-      droppingCount: this.dropper.underWayCount,
+      dropping: this.dropper.underWay,
       fill: this.filler.status(),
       copyBytesPerSecondMax: Math.round(this.#pacer.bytesPerSecond),
     });

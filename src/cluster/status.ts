@@ -60,8 +60,8 @@ export interface ClusterStatus {
   readonly fill?: FillStatus | undefined;
   /** Current limit for repair and rebalancing; lower while nodes are busy. */
   readonly copyBytesPerSecondMax: number;
-  /** Partitions that this node owns, that it has samples of, and that it has yet to hand over. Delivered hints do not count. */
-  readonly partitions: { readonly owned: number; readonly held: number; readonly foreign: number };
+  /** Partitions that this node owns, that it has samples of, that it has yet to hand over, and whose hints wait for a flush. */
+  readonly partitions: Readonly<Record<'owned' | 'held' | 'foreign' | 'delivered', number>>;
   /** For each owner, how many marks of this node wait for its confirmation. */
   readonly waitingFor: readonly { readonly name: NodeName; readonly marksCount: number }[];
   /** Work in progress and the nodes that it waits for, in words; empty if there is none. */
@@ -83,14 +83,14 @@ export function whyAlone({ onlyEntry }: ClusterState): string | undefined {
 
 interface Work extends Pick<ClusterStatus, 'fill' | 'copyBytesPerSecondMax'> {
   readonly dueCount: number;
-  readonly droppingCount: number;
+  readonly dropping: { readonly handedOverCount: number; readonly hintsCount: number };
 }
 
 export function clusterStatus(
   state: NodeState,
   isAlive: Liveness,
   toldFormats: ToldFormats,
-  { dueCount, droppingCount, fill, copyBytesPerSecondMax }: Work,
+  { dueCount, dropping, fill, copyBytesPerSecondMax }: Work,
 ): ClusterStatus {
   const { clusterState, marks, name, store } = state;
   const clocks = state.clocks.offsets(new Set(clusterState.members.map((member) => member.name)));
@@ -115,7 +115,8 @@ export function clusterStatus(
     const isRemoved = of?.store === lostStore;
     return { store: lostStore, node: of?.name ?? lostStore, isRemoved, waitsFor, isHealed: waitsFor.length === 0 };
   });
-  const foreign = droppingCount + state.foreignPartitions().length;
+  const foreign = dropping.handedOverCount + state.foreignPartitions().length;
+  const delivered = dropping.hintsCount + state.hints.deliveredCount;
   const status = {
     clusterId: clusterState.clusterId,
     name,
@@ -131,7 +132,7 @@ export function clusterStatus(
     marks: { marksCount: marks.count, ...marks.kinds(), dueCount },
     fill,
     copyBytesPerSecondMax,
-    partitions: { owned: state.ownedCount, held: state.held.size, foreign },
+    partitions: { owned: state.ownedCount, held: state.held.size + delivered, foreign, delivered },
     waitingFor: waitingFor(state),
   };
   return { ...status, underWay: [...notesOf(state, toldFormats), ...underWay(status, state.isReady)] };

@@ -36,7 +36,7 @@ test('partitions without ownership or marks are dropped, those with marks stay',
   assert.deepEqual([...d.state.held], [0, 1, 2]);
   assert.deepEqual(new Set([...d.store.disk.samples.values()].map(({ series }) => series)), new Set([0, 1, 2]));
   assert.equal(dropper.partitionsDropped, partitionsCount - 3);
-  assert.equal(dropper.underWayCount, 0);
+  assert.equal(dropper.underWay.handedOverCount, 0);
   dropper.stop();
 });
 

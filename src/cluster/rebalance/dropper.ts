@@ -8,10 +8,12 @@ import { windowStartOf } from '../contracts.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
 
+const noDrops = { handedOverCount: 0, hintsCount: 0 };
+
 export class Dropper {
   partitionsDropped = 0;
-  /** Partitions that were handed over, and whose drop is not on disk yet. */
-  underWayCount = 0;
+  /** Partitions whose drop is not on disk yet. */
+  underWay = noDrops;
   readonly #state: NodeState;
   readonly #timing: ClusterTiming;
   readonly #onLeft: () => Promise<void>;
@@ -56,11 +58,11 @@ export class Dropper {
     const reach = handedOver.length > 0 ? 'all' : 'parts';
     const hints = state.hints.deliveredUntil(reach === 'all' ? Number.POSITIVE_INFINITY : state.store.flushedPosition);
     const drops = [...handedOver, ...hints].map((partition) => this.#drop(partition, reach));
-    this.underWayCount = handedOver.length;
-    await Promise.all(drops).finally(() => (this.underWayCount = 0));
+    this.underWay = { handedOverCount: handedOver.length, hintsCount: hints.length };
+    await Promise.all(drops).finally(() => (this.underWay = noDrops));
     await this.#pruneDeletes();
     await this.#tellOwn();
-    if (state.self?.state === 'leaving' && state.held.size + state.hints.count + state.marks.count === 0) {
+    if (state.self?.state === 'leaving' && state.held.size + state.hints.deliveredCount + state.marks.count === 0) {
       await state.changeOwn((own) => (own.state === 'leaving' ? { state: 'left' } : undefined));
       await this.#onLeft();
     }
