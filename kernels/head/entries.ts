@@ -107,10 +107,14 @@ export function hashOf(kind: u32, id: u32): u32 {
  * `a`, canonical labels at `c` with length `b`.
  */
 export function isKey(kind: u32, id: u32, a: usize, b: u32, c: usize): bool {
-  if (kind == SYMBOLS) return symbolLength(id) == b && bytesEqual(symbolText(id), a, b);
+  if (kind == SYMBOLS) return symbolIs(id, a, b);
   if (kind == SERIES) return seriesIs(seriesAt(id), a, b, c);
   const pair = pairAt(id);
   return load<u32>(pair, PAIR_NAME) == <u32>a && load<u32>(pair, PAIR_VALUE) == b;
+}
+
+export function symbolIs(symbol: usize, text: usize, length: u32): bool {
+  return symbolLength(symbol) == length && bytesEqual(symbolText(symbol), text, length);
 }
 
 function seriesIs(series: usize, fingerprint: usize, labelBytes: u32, labels: usize): bool {

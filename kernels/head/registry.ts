@@ -6,7 +6,6 @@ import { copyShort, hashBytes } from './bytes';
 import {
   hashFingerprint,
   hashPair,
-  isKey,
   PAIR_COUNT,
   PAIR_FIRST,
   PAIR_NAME,
@@ -24,6 +23,7 @@ import {
   seriesAt,
   SYMBOL_BYTES,
   SYMBOL_LENGTH,
+  symbolIs,
   SYMBOLS,
 } from './entries';
 import {
@@ -163,9 +163,9 @@ function internPairs(count: u32, ref: u32): void {
     if (i < lastCount) {
       const lastId = load<u32>(last + (<usize>i << 2), SERIES_PAIRS);
       const pair = pairAt(lastId);
-      if (isKey(SYMBOLS, load<u32>(pair, PAIR_NAME), name, nameLength, 0)) {
+      if (symbolIs(load<u32>(pair, PAIR_NAME), name, nameLength)) {
         nameSymbol = load<u32>(pair, PAIR_NAME);
-        if (isKey(SYMBOLS, load<u32>(pair, PAIR_VALUE), value, valueLength, 0)) id = lastId;
+        if (symbolIs(load<u32>(pair, PAIR_VALUE), value, valueLength)) id = lastId;
       }
     }
     if (id == NONE) {

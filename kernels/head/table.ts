@@ -148,17 +148,28 @@ function split(kind: u32, table: usize, newIndex: u32): void {
   atomic.store<u32>(table, version + 2, VERSION);
 }
 
+/** A bit for each id of one bucket whose hash has `bit`. No branch depends on a hash, so the processor waits for all entries at once. */
+function upperPlaces(kind: u32, bucket: usize, bit: u32): u32 {
+  const count = popcnt(<u32>i8x16.bitmask(v128.load(bucket)) & TAGS_MASK);
+  let places: u32 = 0;
+  for (let index: u32 = 0; index < count; index++) {
+    places |= <u32>((hashOf(kind, load<u32>(bucket + (<usize>index << 2), IDS)) & bit) != 0) << index;
+  }
+  return places;
+}
+
 /** Moves the ids whose hash has `bit` from one bucket to another, including overflow buckets, and closes the gaps. */
 function moveUpper(kind: u32, from: usize, to: usize, bit: u32): void {
   let kept = from;
   let keptIndex: usize = 0;
   for (let bucket = from; bucket != 0; bucket = load<u32>(bucket, OVERFLOW)) {
+    const upper = upperPlaces(kind, bucket, bit);
     for (let index: usize = 0; index < BUCKET_IDS; index++) {
       const tag = load<u8>(bucket + index);
       if (tag == 0) break;
       const id = load<u32>(bucket + (index << 2), IDS);
       store<u8>(bucket + index, 0);
-      if ((hashOf(kind, id) & bit) != 0) {
+      if (((upper >> <u32>index) & 1) != 0) {
         place(to, tag, id);
         continue;
       }

@@ -56,7 +56,8 @@ export function readSeriesRecord(
   payload: Uint8Array,
   visit: (ref: number, fingerprint: Uint8Array, labels: Uint8Array) => void,
 ): void {
-  const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
+  const { buffer, byteOffset } = payload;
+  const view = new DataView(buffer, byteOffset, payload.byteLength);
   let at = 0;
   while (at < payload.length) {
     const left = payload.length - at;
@@ -65,10 +66,11 @@ export function readSeriesRecord(
       throw new TimbalaError('LOG_SERIES_CORRUPT', `series record ends within a series, ${left} bytes before its end`);
     }
     const labelsAt = at + fixedBytes;
+    // `subarray` is slower, above all that of a Buffer.
     visit(
       view.getUint32(at, true),
-      payload.subarray(at + 4, at + 20),
-      payload.subarray(labelsAt, labelsAt + labelsBytes),
+      new Uint8Array(buffer, byteOffset + at + 4, 16),
+      new Uint8Array(buffer, byteOffset + labelsAt, labelsBytes),
     );
     at = labelsAt + labelsBytes;
   }
