@@ -40,6 +40,7 @@ export {
   findSymbol,
   pairCount,
   pairTextBytes,
+  reservedLabelsKey,
   writeLabels,
   writeNames,
   writePairsOfName,

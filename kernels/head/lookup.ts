@@ -94,6 +94,26 @@ export function copyPairsOfAll(refs: usize, count: u32, target: usize): usize {
   return target;
 }
 
+const UNDERSCORE: u8 = 0x5f;
+const KEY_DIGIT_BITS: u64 = 24;
+
+/** The series' pairs whose names begin with an underscore, as a number of at most two digits; -1 if they are too many or too high. */
+export function reservedLabelsKey(ref: u32): f64 {
+  const series = seriesAt(ref);
+  const count = load<u32>(series, SERIES_LABELS_COUNT);
+  let key: u64 = 0;
+  for (let i: u32 = 0; i < count; i++) {
+    const id = load<u32>(series + (<usize>i << 2), SERIES_PAIRS);
+    const initial = load<u8>(symbolText(load<u32>(pairAt(id), PAIR_NAME)));
+    if (initial > UNDERSCORE) break;
+    if (initial < UNDERSCORE) continue;
+    const digit = <u64>id + 1;
+    if ((key | digit) >> KEY_DIGIT_BITS != 0) return -1;
+    key = (key << KEY_DIGIT_BITS) | digit;
+  }
+  return <f64>key;
+}
+
 /** Writes the canonical label bytes of a series to `target`. Returns their number, at most LABEL_BYTES_MAX. */
 export function writeLabels(ref: u32, target: usize): u32 {
   const series = seriesAt(ref);

@@ -65,6 +65,7 @@ export interface HeadExports {
   copyPairs(ref: number, target: number): number;
   copyPairsOfAll(refs: number, count: number, target: number): number;
   copyFingerprint(ref: number, target: number): void;
+  reservedLabelsKey(ref: number): number;
   writeLabels(ref: number, target: number): number;
   writeNames(target: number, capacity: number): number;
   writePairsOfName(namePair: number, target: number, capacity: number): number;

@@ -134,6 +134,15 @@ export class HeadReader {
     for (let i = 0; i < target.length; i++) target[i] = bytes[address + i] as number;
   }
 
+  /**
+   * An integer below 2⁴⁸ that two series share only if they agree in all labels whose names begin with an underscore. Negative if these
+   * do not fit into one.
+   */
+  reservedLabelsKey(ref: number): number {
+    this.#checkRef(ref);
+    return this.#kernel.exports.reservedLabelsKey(ref);
+  }
+
   /** The partition of each series, as a copy. */
   partitions(refs: Uint32Array): Uint16Array<ArrayBuffer> {
     for (const ref of refs) this.#checkRef(ref);

@@ -42,6 +42,12 @@ export class LanesReader {
     this.#laneOf(ref).copyFingerprint(ref >>> this.#bits, target);
   }
 
+  /** Series of different lanes have different keys. */
+  reservedLabelsKey(ref: number): number {
+    const { length } = this.lanes;
+    return this.#laneOf(ref).reservedLabelsKey(ref >>> this.#bits) * length + (ref & (length - 1));
+  }
+
   readUnmerged(slot: number, ref: number, startMs: number, endMs: number, into: SampleSink): void {
     this.#laneOf(ref).readUnmerged(slot, ref >>> this.#bits, startMs, endMs, into);
   }

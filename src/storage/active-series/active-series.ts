@@ -19,6 +19,7 @@ import {
 } from './admission.ts';
 import { encodeCounts, mergeCounts, ownCountsIn, type SeriesShare } from './counts-encoding.ts';
 import { Examples } from './examples.ts';
+import { HeadNames } from './head-names.ts';
 import { roundMs, SeriesCounts } from './series-counts.ts';
 import { LimitRemedies } from './limit-remedies.ts';
 import { SeriesName } from './series-name.ts';
@@ -54,6 +55,7 @@ export class ActiveSeries {
   readonly #options: ActiveSeriesOptions;
   #context: AdmissionContext;
   readonly #seen = new WeakMap<LiveHead, Uint8Array>();
+  readonly #names = new WeakMap<LiveHead, HeadNames>();
   #roundEndMs: number;
   #caughtUp: Promise<void> | undefined;
   /** What a member has restored, until it knows its partitions. */
@@ -202,13 +204,21 @@ export class ActiveSeries {
     const seen = this.#seenOf(live, 0);
     const rows: number[] = [];
     const ages: number[] = [];
+    // The samples of a scrape share their timestamp, so its age is computed once.
+    let agedMs = Number.NaN;
+    let age = 0;
+    let roundByte = 0;
     for (let row = 0; row < refs.length; row++) {
       const ref = refs[row] as number;
       const end = samplesEnd[row] as number;
       if (ref >= rejectedRef || end === 0) continue;
       const lastMs = (words[2 * end - 1] as number) * 2 ** 32 + ((words[2 * end - 2] as number) >>> 0);
-      const age = Math.max(0, Math.floor((nowMs - lastMs) / roundMs));
-      if (age >= ageMax || (ref < seen.length && seen[ref] === this.#roundByteOf(age))) continue;
+      if (lastMs !== agedMs) {
+        agedMs = lastMs;
+        age = Math.max(0, Math.floor((nowMs - lastMs) / roundMs));
+        roundByte = this.#roundByteOf(age);
+      }
+      if (age >= ageMax || (ref < seen.length && seen[ref] === roundByte)) continue;
       rows.push(row);
       ages.push(age);
     }
@@ -217,7 +227,9 @@ export class ActiveSeries {
 
   /** `ages`: for copies, that of each of these rows. */
   #noteRows(live: LiveHead, rows: readonly number[], ages?: readonly number[]): void {
-    const { counts, name } = this.#context;
+    const { counts } = this.#context;
+    const names = this.#names.get(live) ?? new HeadNames(live.reader);
+    this.#names.set(live, names);
     const { refs, samplesEnd, valueBits } = live.head.staged;
     const keys = new Float64Array(rows.length);
     const start = new Uint8Array(keyBytes);
@@ -236,8 +248,9 @@ export class ActiveSeries {
       const ref = refs[row] as number;
       const key = keys[i] as number;
       const age = ages?.[i] ?? 0;
-      if (!counts.table.touch(key, age) && name.read(live.reader.identity(ref).labelBytes).isCounted) {
-        counts.add(key, counts.metricOf(name.tenant, name.metric), age, !ages);
+      if (!counts.table.touch(key, age)) {
+        const { tenant, metric, isCounted } = names.of(ref);
+        if (isCounted) counts.add(key, counts.metricOf(tenant, metric), age, !ages);
       }
       if (ref >= seen.length) seen = this.#seenOf(live, ref);
       seen[ref] = this.#roundByteOf(age);

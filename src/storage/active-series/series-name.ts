@@ -24,6 +24,11 @@ export class SeriesName {
   #decisiveCount = 0;
   #at = 0;
 
+  /** True if all three are short, and hold for every series that has the same labels beginning with an underscore. */
+  get isShared(): boolean {
+    return this.#decisiveCount > 0;
+  }
+
   read(labels: Uint8Array): this {
     const decisive = this.#decisive;
     let at = this.#decisiveCount - 1;
