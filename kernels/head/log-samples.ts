@@ -136,12 +136,15 @@ export function decodeHeader(payload: usize, payloadBytes: u32, counts: usize): 
   return RECORD_DECODED;
 }
 
-/** Decodes a record into a batch of the size that decodeHeader has read to `counts`. RECORD_SLACK_BYTES must follow the payload. */
-export function decodeSamples(payload: usize, payloadBytes: u32, counts: usize, batch: Batch): u32 {
-  const rows = batch.rowsCount;
-  const samples = batch.samplesCount;
-  const refs = batch.refs;
-  const samplesEnd = batch.samplesEnd;
+/**
+ * Decodes a record into a batch, from this row and sample on. The batch must have room there for the `counts` of decodeHeader.
+ * RECORD_SLACK_BYTES must follow the payload.
+ */
+export function decodeSamples(payload: usize, payloadBytes: u32, counts: usize, batch: Batch, firstRow: u32, firstSample: u32): u32 {
+  const rows = load<u32>(counts);
+  const samples = load<u32>(counts, 4);
+  const refs = batch.refs + (<usize>firstRow << 2);
+  const samplesEnd = batch.samplesEnd + (<usize>firstRow << 2);
   const single = load<u8>(payload, 1) == FLAG_SINGLE;
   const end = payload + payloadBytes;
   let at = payload + load<u32>(counts, 8);
@@ -168,16 +171,14 @@ export function decodeSamples(payload: usize, payloadBytes: u32, counts: usize, 
     total += count;
     if (total > samples) return RECORD_CORRUPT;
     store<u32>(refs + (<usize>row << 2), <u32>ref);
-    store<u32>(samplesEnd + (<usize>row << 2), <u32>total);
+    store<u32>(samplesEnd + (<usize>row << 2), firstSample + <u32>total);
   }
   if (total != samples) return RECORD_CORRUPT;
-  return decodeColumns(at, end, batch);
+  const offset = <usize>firstSample << 3;
+  return decodeColumns(at, end, samples, batch.timestamps + offset, batch.values + offset);
 }
 
-function decodeColumns(at: usize, end: usize, batch: Batch): u32 {
-  const samples = batch.samplesCount;
-  const timestamps = batch.timestamps;
-  const values = batch.values;
+function decodeColumns(at: usize, end: usize, samples: u32, timestamps: usize, values: usize): u32 {
   let timestamp: i64 = 0;
   let lastDifference: i64 = 0;
   for (let i: usize = 0; i < <usize>samples << 3; i += 8) {

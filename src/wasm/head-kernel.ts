@@ -28,7 +28,14 @@ export interface HeadExports {
   listBodies(slot: number, ref: number, startMs: number, endMs: number, target: number, capacity: number): number;
   encodeSamples(batch: number, target: number): number;
   decodeHeader(payload: number, payloadBytes: number, counts: number): number;
-  decodeSamples(payload: number, payloadBytes: number, counts: number, batch: number): number;
+  decodeSamples(
+    payload: number,
+    payloadBytes: number,
+    counts: number,
+    batch: number,
+    firstRow: number,
+    firstSample: number,
+  ): number;
   deadSeries(passing: number, passingBits: number): number;
   groupRows(batch: number, groupOf: number, seen: number): void;
   keepGroups(batch: number, bitmap: number): void;

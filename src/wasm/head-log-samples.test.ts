@@ -73,6 +73,18 @@ test('records survive a round trip, without the rows of unknown and rejected ser
   );
 });
 
+test('several records decode to one batch, and none continues in its neighbour', () => {
+  fc.assert(
+    fc.property(fc.array(fc.array(rowArbitrary), { minLength: 1 }), fc.nat(), (batches, cut) => {
+      const records = batches.map(encode);
+      const expected = batches.flat().filter(({ ref }) => ref < rejectedRef);
+      assert.deepEqual(rowsOf(head.decodeRecords(records)), expected);
+      const damaged = records.map((record, i) => (i === cut % records.length ? record.slice(0, -1) : record));
+      assert.throws(() => head.decodeRecords(damaged), /LOG_SAMPLES_CORRUPT/);
+    }),
+  );
+});
+
 test('a sample of a scrape takes one byte for the reference, one for control, and the bytes of its value', () => {
   const rows = Array.from({ length: 1000 }, (_, i) => ({
     ref: 5000 + i,

@@ -371,23 +371,39 @@ export class Head {
    * `payload`.
    */
   decodeSamples(payload: Uint8Array): StagedBatch {
+    return this.decodeRecords([payload]);
+  }
+
+  /** Like `decodeSamples`, for a batch with the rows of all these payloads in their order. */
+  decodeRecords(payloads: readonly Uint8Array[]): StagedBatch {
     const kernel = this.#kernel;
-    this.#outputRegion = kernel.growScratch(this.#outputRegion, countsBytes + payload.length + recordSlackBytes);
-    const counts = this.#outputRegion.address;
-    const source = counts + countsBytes;
-    kernel.bytes.set(payload, source);
-    let status = kernel.exports.decodeHeader(source, payload.length, counts);
-    if (status === recordStatus.decoded) {
-      const { words } = kernel;
-      this.stage(words[counts / 4] as number, words[counts / 4 + 1] as number);
-      status = kernel.exports.decodeSamples(source, payload.length, counts, this.#staged().descriptor);
+    const sizeBytes = payloads.reduce((sum, { length }) => sum + countsBytes + align8(length), recordSlackBytes);
+    this.#outputRegion = kernel.growScratch(this.#outputRegion, sizeBytes);
+    const { exports, bytes, words } = kernel;
+    let [next, rowsCount, samplesCount] = [this.#outputRegion.address, 0, 0];
+    const records = payloads.map((payload) => {
+      const record = { payload, counts: next, source: next + countsBytes, row: rowsCount, sample: samplesCount };
+      bytes.set(payload, record.source);
+      this.#checkDecoded(payload, exports.decodeHeader(record.source, payload.length, record.counts));
+      rowsCount += words[record.counts / 4] as number;
+      samplesCount += words[record.counts / 4 + 1] as number;
+      next = record.source + align8(payload.length);
+      return record;
+    });
+    this.stage(rowsCount, samplesCount);
+    const staged = this.#staged();
+    for (const { payload, counts, source, row, sample } of records) {
+      const status = exports.decodeSamples(source, payload.length, counts, staged.descriptor, row, sample);
+      this.#checkDecoded(payload, status);
     }
-    if (status !== recordStatus.decoded) {
-      this.#staging = undefined;
-      const reason = status === recordStatus.unknownVersion ? `unknown version ${payload[0]}` : 'malformed content';
-      throw new TimbalaError('LOG_SAMPLES_CORRUPT', `sample record of ${payload.length} bytes: ${reason}`);
-    }
-    return this.#staged();
+    return staged;
+  }
+
+  #checkDecoded(payload: Uint8Array, status: number): void {
+    if (status === recordStatus.decoded) return;
+    this.#staging = undefined;
+    const reason = status === recordStatus.unknownVersion ? `unknown version ${payload[0]}` : 'malformed content';
+    throw new TimbalaError('LOG_SAMPLES_CORRUPT', `sample record of ${payload.length} bytes: ${reason}`);
   }
 
   /**

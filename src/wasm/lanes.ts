@@ -233,6 +233,10 @@ export class Lanes {
     return this.#desk.decodeSamples(payload);
   }
 
+  decodeRecords(payloads: readonly Uint8Array[]): StagedBatch {
+    return this.#desk.decodeRecords(payloads);
+  }
+
   hasValidTimestamps(): boolean {
     return this.#desk.hasValidTimestamps();
   }
@@ -265,9 +269,14 @@ export class Lanes {
     }
   }
 
-  append(slot: number): AppendOutcome {
-    if (this.#bits === 0) return this.#desk.append(slot);
+  /** `takeCells` first gets the `stagedCells`, lane by lane. That saves dividing the batch twice. */
+  append(slot: number, takeCells?: (cells: Float64Array) => void): AppendOutcome {
+    if (this.#bits === 0) {
+      takeCells?.(this.#desk.stagedCells());
+      return this.#desk.append(slot);
+    }
     const shares = this.#divide();
+    for (const { head } of shares) takeCells?.(head.stagedCells());
     const calls: (HeadCall | undefined)[] = this.#heads.map(() => undefined);
     for (const { lane, head } of shares) calls[lane] = head.reserveAppend(slot);
     this.#run(calls, Math.floor(this.staged.samplesCount / samplesPerThread));

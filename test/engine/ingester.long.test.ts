@@ -149,7 +149,11 @@ suite('ingester', () => {
 
   test('queries wait for the replay and writes do not, and the report says what was recovered', async () => {
     const first = await openWorld(new SimDisk());
-    for (let i = 0; i < 20; i++) await write(first, [sample(i, startMs - i, i)]);
+    // The replay pauses only between batches of frames, so this WAL has several.
+    for (let i = 0; i < 200; i++) {
+      const samples = Array.from({ length: 400 }, (_, series) => noise(series, startMs - 200 + i, 400 * i + series));
+      await write(first, samples);
+    }
     const clock = new BusyClock(startMs);
     const second = await openWorld(first.disk.afterCrash(undefined), { clock });
     const session = second.storage.reader.openSession();
@@ -159,8 +163,8 @@ suite('ingester', () => {
     session.close();
     assert.equal((await second.clock.runUntil(stored)).samplesCount, 1);
     const report = await second.clock.runUntil(second.storage.ingester.replayed);
-    assert.deepEqual([report.samplesCount, report.seriesCount, report.segmentsCount], [20, 20, 1]);
-    assert.equal((await readAll(second)).size, 21);
+    assert.deepEqual([report.samplesCount, report.seriesCount, report.segmentsCount], [80_000, 400, 1]);
+    assert.equal((await readAll(second)).size, 80_001);
   });
 
   test('a WAL with many generations and small segments is replayed into a few generations, also with little memory', async () => {

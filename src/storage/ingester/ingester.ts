@@ -32,6 +32,7 @@ import { renewStore } from '../state/store-identity.ts';
 import { type TombstoneIndex, unsettledIndex } from '../tombstones.ts';
 import { ActiveGeneration } from './active-generation.ts';
 import { BusyShare } from './busy-share.ts';
+import { CellSet } from './cell-set.ts';
 import { Decoder } from './decoder.ts';
 import { DirectoryWatch } from './directory-watch.ts';
 import { Flusher } from './flusher.ts';
@@ -63,7 +64,7 @@ export class Ingester {
   readonly replication: IngesterReplication;
   /** Small files in which the replication protocols keep their state. */
   readonly state: StateFiles;
-  readonly #replayedCells = new Set<number>();
+  #replayedCells = new Float64Array(0);
   /** The position in the WAL at which the earlier runs ended, as far as the directory shows it. */
   #recoveredPosition: number;
   readonly #generations: Generations;
@@ -378,10 +379,12 @@ export class Ingester {
   }
 
   async #replay(segments: readonly LogSegment[], missing: readonly MissingSegment[]): Promise<ReplayReport> {
-    const { disk, clock } = this.#options;
+    const { disk, clock, log, replication } = this.#options;
+    const written = replication && new CellSet();
     const replay = new Replay({
       disk,
       clock,
+      log,
       ingester: this.#ingester,
       segments,
       missing,
@@ -393,7 +396,7 @@ export class Ingester {
       isFull: (generation) => isHeadFull(this.#limits, generation),
       isClosing: () => this.#closing,
       onAppended: (live) => this.activeSeries.noteCopied(live),
-      ...(this.#options.replication ? { onWritten: (cells: Float64Array) => this.#addReplayedCells(cells) } : {}),
+      onWritten: written && ((cells) => written.add(cells)),
     });
     this.#generations.isApartReserved = segments.length > 0;
     // The constructor must return first.
@@ -401,6 +404,7 @@ export class Ingester {
     try {
       const report = await replay.run();
       this.#recoveredPosition = Math.max(this.#recoveredPosition, replay.lastSequence);
+      if (written) this.#replayedCells = written.toArray();
       this.#replayTarget = replay.target;
       if (replay.target) this.#generations.freeze(replay.target);
       this.#generations.isApartReserved = false;
@@ -412,17 +416,13 @@ export class Ingester {
     }
   }
 
-  #addReplayedCells(cells: Float64Array): void {
-    for (const cell of cells) this.#replayedCells.add(cell);
-  }
-
   /**
    * The cells (window number × 65,536 + partition) for which the WAL of earlier runs holds samples that clients wrote. Empty without
    * replication. Resolves when that WAL has been read, with the position at which it ended.
    */
   async replayedCells(): Promise<AppendedCells> {
     await this.replayed;
-    return { cells: Float64Array.from(this.#replayedCells), position: this.#recoveredPosition };
+    return { cells: this.#replayedCells.slice(), position: this.#recoveredPosition };
   }
 
   /**

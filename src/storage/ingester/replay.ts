@@ -6,25 +6,28 @@
 // size can be read.
 //
 // Replaying a record twice is harmless, because samples are a set.
-import { hasCode, TimbalaError } from '../../base/index.ts';
-import { type Clock, type Disk, sleep } from '../../ports/index.ts';
+import { hasCode, present, secondMs, TimbalaError } from '../../base/index.ts';
+import { type Clock, type Disk, type Log, sleep } from '../../ports/index.ts';
 import type { DamageReport, ReplayReport } from '../contracts.ts';
 import type { Generation, LiveHead } from '../head/generations.ts';
 import { frameTypes, newestLogVersion } from '../log/frame.ts';
-import { GenerationReader, type LogFrame, type LogSegment, passOverUnbegun } from '../log/log-reader.ts';
-import { splitSampleRecord } from '../log/sample-record.ts';
+import { batchesOf, holdsSamples } from '../log/frame-batches.ts';
+import { GenerationReader, type LogFrame, type LogSegment, passOverUnbegun, sizeOf } from '../log/log-reader.ts';
+import { type SampleRecord, splitSampleRecord } from '../log/sample-record.ts';
 import { keepDamaged, type MissingSegment } from '../log/segment-notes.ts';
 import { newerFormat } from '../newer-format.ts';
 import { ReplayedSeries } from './replayed-series.ts';
 
-/** The longest time for which a slice delays new writes. */
+/** After this time, new writes run before the next batch of frames. */
 const sliceMs = 10;
+const progressIntervalMs = 5 * secondMs;
 /** For a single large frame, the replay tries heads of up to this many times the usual size. */
 const headSizeMax = 64;
 
 export interface ReplayOptions {
   readonly disk: Disk;
   readonly clock: Clock;
+  readonly log: Log;
   readonly ingester: number;
   /** The segments of earlier runs, in order, without generations that are in parts already. */
   readonly segments: readonly LogSegment[];
@@ -36,10 +39,10 @@ export interface ReplayOptions {
   readonly flushPartly: (generation: Generation) => Promise<void>;
   readonly isFull: (generation: Generation) => boolean;
   readonly isClosing: () => boolean;
-  /** Called for each record of samples, while they are staged. */
+  /** Called for each batch of samples, while they are staged. */
   readonly onAppended: (live: LiveHead) => void;
-  /** Called for each record of samples that clients wrote, with its cells (Head.stagedCells). */
-  readonly onWritten?: (cells: Float64Array) => void;
+  /** Called with the cells of all samples that clients wrote (Head.stagedCells). */
+  readonly onWritten: ((cells: Float64Array) => void) | undefined;
 }
 
 export class Replay {
@@ -49,6 +52,8 @@ export class Replay {
   readonly #series: ReplayedSeries;
   #samplesCount = 0;
   #sizeBytes = 0;
+  #totalBytes = 0;
+  #progressDueMs = 0;
   #lostRowsCount = 0;
   #lastSequence = 0;
   readonly #damage: DamageReport[] = [];
@@ -76,6 +81,8 @@ export class Replay {
     if (highest !== undefined) this.#target = this.#options.openGeneration(highest, 1);
     const { begun, damage } = passOverUnbegun(disk, this.#options.ingester, segments);
     this.#damage.push(...damage);
+    this.#totalBytes = begun.reduce((sum, { path }) => sum + sizeOf(disk, path), 0);
+    this.#progressDueMs = startMs + progressIntervalMs;
     const generations = new Set(begun.map(({ generation }) => generation));
     for (const generation of generations) await this.#replayGeneration(generation, begun);
     if (this.#lostRowsCount > 0) this.#reportLostRows();
@@ -100,10 +107,11 @@ export class Replay {
     this.#series.clear();
     let sliceStartMs = clock.monotonicMs();
     try {
-      for (let frame = reader.next(); frame; frame = reader.next()) {
-        await this.#replayFrame(frame);
-        this.#lastSequence = frame.sequence;
+      for (const frames of batchesOf(reader)) {
+        await this.#replayBatch(frames);
+        this.#lastSequence = present(frames.at(-1), 'frame').sequence;
         if (clock.monotonicMs() - sliceStartMs < sliceMs) continue;
+        this.#logProgress(this.#sizeBytes + reader.readBytes);
         await sleep(clock, 0);
         if (this.#options.isClosing())
           throw new TimbalaError('STORAGE_CLOSED', 'the node stopped while it was reading its WAL');
@@ -117,14 +125,31 @@ export class Replay {
     }
   }
 
-  async #replayFrame(frame: LogFrame): Promise<void> {
-    // The frame's bytes belong to the reader. They stay valid, because nothing reads the next frame during this loop.
+  #logProgress(readBytes: number): void {
+    const { clock, log } = this.#options;
+    if (clock.monotonicMs() < this.#progressDueMs) return;
+    this.#progressDueMs = clock.monotonicMs() + progressIntervalMs;
+    log.info('log-replaying', {
+      percent: Math.floor((100 * readBytes) / this.#totalBytes),
+      sizeBytes: this.#totalBytes,
+      seriesCount: this.#series.count,
+      samplesCount: this.#samplesCount,
+    });
+  }
+
+  async #replayBatch(frames: readonly LogFrame[]): Promise<void> {
     for (let size = 1; ;) {
       try {
-        this.#applyFrame(frame);
+        this.#apply(frames);
         break;
       } catch (error) {
         if (!hasCode(error, 'HEAD_MEMORY_FULL') || size > headSizeMax) throw error;
+        if (frames.length > 1) {
+          // A batch is no reason for a larger head. It may have left series in this one.
+          this.#isTargetEmpty = false;
+          for (const frame of frames) await this.#replayBatch([frame]);
+          return;
+        }
         // If the frame does not even fit into an empty head, a node with more memory has written it.
         if (this.#isTargetEmpty) size *= 2;
         await this.#continueInNewHead(size);
@@ -145,26 +170,35 @@ export class Replay {
   }
 
   /** Throws LOG_VERSION for a frame of an unknown type. If it were skipped, its data would be lost when the file is removed. */
-  #applyFrame(frame: LogFrame): void {
+  #apply(frames: readonly LogFrame[]): void {
     const target = this.#target;
     if (!target) return;
-    const { head } = target.live;
-    const { type, payload, place } = frame;
-    if (type === frameTypes.series || type === frameTypes.packedSeries) {
-      this.#series.define(frame, head);
-    } else if (type === frameTypes.samples || type === frameTypes.copiedSamples) {
-      const { samples, bodies } = splitSampleRecord(payload);
-      const { refs } = head.decodeSamples(samples);
-      const lostRowsCount = this.#series.translate(refs, head);
-      if (type === frameTypes.samples) this.#options.onWritten?.(head.stagedCells());
-      if (bodies.length > 0) head.keepBodies(target.slot, this.#series.translateBodies(bodies));
-      const { appended, duplicates } = head.append(target.slot);
-      this.#options.onAppended(target.live);
-      this.#samplesCount += appended + duplicates;
-      this.#lostRowsCount += lostRowsCount;
-    } else if (type !== frameTypes.end) {
-      throw newerFormat({ kind: 'LOG', path: place.path, found: `a frame of type ${type}`, known: newestLogVersion });
+    const records: SampleRecord[] = [];
+    // A reference means one series in a whole generation, so series may be defined ahead of earlier samples.
+    for (const frame of frames) {
+      const { type, payload, place } = frame;
+      if (type === frameTypes.series || type === frameTypes.packedSeries) {
+        this.#series.define(frame, target.live.head);
+      } else if (holdsSamples(frame)) {
+        records.push(splitSampleRecord(payload));
+      } else if (type !== frameTypes.end) {
+        throw newerFormat({ kind: 'LOG', path: place.path, found: `a frame of type ${type}`, known: newestLogVersion });
+      }
     }
+    const areWritten = frames.some(({ type }) => type === frameTypes.samples);
+    if (records.length > 0) this.#append(target, records, areWritten);
+  }
+
+  #append({ live, slot }: Generation, records: readonly SampleRecord[], areWritten: boolean): void {
+    const { head } = live;
+    const { refs } = head.decodeRecords(records.map(({ samples }) => samples));
+    const lostRowsCount = this.#series.translate(refs, head);
+    const bodies = records.flatMap((record) => this.#series.translateBodies(record.bodies));
+    if (bodies.length > 0) head.keepBodies(slot, bodies);
+    const { appended, duplicates } = head.append(slot, areWritten ? this.#options.onWritten : undefined);
+    this.#options.onAppended(live);
+    this.#samplesCount += appended + duplicates;
+    this.#lostRowsCount += lostRowsCount;
   }
 
   #reportLostRows(): void {

@@ -54,10 +54,18 @@ export class ReplayedSeries {
    * Throws HEAD_MEMORY_FULL.
    */
   translate(refs: Uint32Array, head: Lanes): number {
-    this.#defineAgain(refs, head);
+    const ownRefs = this.#refs;
+    let row = 0;
+    // Usually the head has all series, and this is the only pass.
+    for (; row < refs.length; row++) {
+      const ref = ownRefs[refs[row] as number] ?? unknownRef;
+      if (ref === unknownRef) break;
+      refs[row] = ref;
+    }
+    this.#defineAgain(refs.subarray(row), head);
     let lostCount = 0;
-    for (let row = 0; row < refs.length; row++) {
-      const ref = this.#refs[refs[row] as number] ?? unknownRef;
+    for (; row < refs.length; row++) {
+      const ref = ownRefs[refs[row] as number] ?? unknownRef;
       if (ref === unknownRef) lostCount++;
       refs[row] = ref;
     }

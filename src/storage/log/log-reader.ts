@@ -86,7 +86,7 @@ export function passOverUnbegun(
 
 const generationOf = ({ generation }: LogSegment): number => generation;
 
-function sizeOf(disk: Disk, path: string): number {
+export function sizeOf(disk: Disk, path: string): number {
   const file = disk.open(path, 'read');
   try {
     return file.sizeBytes();
@@ -179,6 +179,12 @@ export class GenerationReader {
       if (frame || !current.atEnd || this.#isCut(current)) this.#judge(current);
       else this.#closeCurrent();
     }
+  }
+
+  /** How much of `sizeBytes` lies before the next frame. */
+  get readBytes(): number {
+    const current = this.#current;
+    return this.sizeBytes - (current ? current.sizeBytes - current.frameOffset : 0);
   }
 
   close(): void {
