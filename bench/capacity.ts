@@ -94,7 +94,8 @@ class CapacityRun {
     node = await ServerProcess.spawn(launch);
     const restart = await this.#phase('restart', node, () => node.ready(launch.readyPath, hourMs));
     const flush = await this.#phase('flush', node, () => flushHead(node));
-    const missingCount = seriesCount * this.#scrapesCount - (await this.#countAll(node));
+    const missingCount =
+      seriesCount * this.#scrapesCount - (await countAll(node, this.#targets.length, this.#scrapesCount, loadEndMs));
     const peakBytes = Math.max(loadedPeakBytes, node.memory().peakBytes);
     await node.kill();
 
@@ -155,23 +156,29 @@ class CapacityRun {
     const seconds = totalOf(usage.values()) / (targets.length * seriesPerScrape);
     this.#add('Q3 query of the head: CPU time for a series', 'µs', microsecondsPerSecond * seconds);
   }
+}
 
-  async #countAll(node: ServerProcess): Promise<number> {
-    progress('capacity: counting');
-    const range = `${(this.#scrapesCount + 1) * scrapeIntervalMs}ms`;
-    let count = 0;
-    for (const selector of selectorsOfAll(Math.ceil(seriesPerCount / this.#targets.length))) {
-      count += await valueOf(node, `sum(count_over_time(${selector}[${range}]))`);
-    }
-    return count;
+/** Counts the samples of the scrapes before `endMs`. */
+export async function countAll(
+  node: ServerProcess,
+  targetsCount: number,
+  scrapesCount: number,
+  endMs: number,
+): Promise<number> {
+  progress('counting all samples');
+  const range = `${(scrapesCount + 1) * scrapeIntervalMs}ms`;
+  let count = 0;
+  for (const selector of selectorsOfAll(Math.ceil(seriesPerCount / targetsCount))) {
+    count += await valueOf(node, `sum(count_over_time(${selector}[${range}]))`, endMs);
   }
+  return count;
 }
 
 const flushHead = ({ url }: ServerProcess): Promise<void> => post(url, '/internal/flush');
 
-async function valueOf({ url }: ServerProcess, text: string): Promise<number> {
+async function valueOf({ url }: ServerProcess, text: string, timeMs = loadEndMs): Promise<number> {
   const client = openClient(url);
-  const { answer } = await timedRequest(client, pathOf({ text, rangeMs: 0, stepMs: 0 }, loadEndMs));
+  const { answer } = await timedRequest(client, pathOf({ text, rangeMs: 0, stepMs: 0 }, timeMs));
   await client.close();
   const { data } = JSON.parse(Buffer.from(answer).toString()) as { data: { result: { value: [number, string] }[] } };
   return Number(data.result[0]?.value[1] ?? 0);

@@ -23,6 +23,7 @@ import { benchLongRanges } from './long.ts';
 import { benchPlacement } from './placement.ts';
 import { benchQueryLatency } from './query.ts';
 import { benchReplay } from './replay.ts';
+import { benchRestart } from './restart.ts';
 import { benchMemory } from './memory.ts';
 import { benchMerges } from './merges.ts';
 import type { Peer } from './peer.ts';
@@ -42,6 +43,7 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape
        npm run bench -- cluster|cluster-growth|fill|import|backup|merges|rewrites|cores|tenants [options]
        npm run bench -- day [--scenario=large] [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
+       npm run bench -- restart [--node-option=OPTION]… [options]
        npm run bench -- chores [--series=N] [--scenario=STEPS] [--node-option=OPTION]…
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
        npm run bench -- placement
@@ -60,7 +62,7 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape
   --connections=N            of the sender (default 4)
   --series=N                 of capacity and chores (default 4000000)
   --scrapes=N                of each series of capacity, at least 2 (default 6)
-  --node-option=OPTION       of their nodes, such as --node-option=--memory=16GiB
+  --node-option=OPTION       of the nodes of capacity, chores and restart, such as --node-option=--memory=16GiB
   --memory=SIZE[,SIZE]       limits of the benchmark of memory (default 512MiB,1GiB,2GiB)
   --label-length=N           of its new series: characters of the label that tells them apart, a multiple of 8 (default 32)
   --seed=N                   of the load (default 1)
@@ -152,6 +154,10 @@ const ofClusters: Readonly<
     const load = { seriesCount: Number(flags.series), scrapesCount: Number(flags.scrapes) };
     return { servers: versionNames, rows: await benchCapacity(options, versions, load, flags['node-option']) };
   },
+  restart: async (options) => ({
+    servers: versionNames,
+    rows: await benchRestart(options, versions, flags['node-option']),
+  }),
   async chores(options) {
     const load = { seriesCount: Number(flags.series), nodeOptions: flags['node-option'] };
     return { servers: choresColumns, rows: await benchChores(options, load, new RegExp(flags.scenario, 'i')) };
