@@ -118,7 +118,7 @@ export class Assignments {
     for (const [name, bitmap] of shares) {
       const before = base?.shares.get(name);
       if (areEqual(bitmap, empty)) shares.delete(name);
-      // What was derived from a bitmap is remembered by its identity (shares.ts).
+      // shares.ts remembers the divisions of a bitmap by its identity.
       else if (before && areEqual(bitmap, before)) shares.set(name, before);
     }
     const countIn = (bitmap: Uint8Array = empty): number =>

@@ -31,7 +31,7 @@ export type Excluded = ReadonlyMap<NodeName, string>;
 
 export interface SurveyOptions {
   readonly excluded?: Excluded;
-  /** Whether the read could do without this member, if it is the only one. By default, slow members are waited for. */
+  /** Whether the read could do without this member, if it is the only one. By default, the survey waits for slow members. */
   readonly maySkip?: (name: NodeName) => boolean;
   readonly span?: Span | undefined;
 }
