@@ -1,6 +1,6 @@
 // What limits of series need from the other members (docs/formats/active-series.md): whether a series is active at its owners, and the
-// active series of this node's partitions after a start or a change of owners. Only storage reads series. Members of earlier versions are
-// not asked.
+// active series of this node's partitions after a start, and when it has gained some. Only storage reads series. Members of earlier
+// versions are not asked.
 import { errorMessage, reportIfBug } from '../base/index.ts';
 import { onNextTick, type Timer, waitAtMost } from '../ports/index.ts';
 import { bytes, type Encoded, list, struct, uvarint } from './codec.ts';
@@ -37,8 +37,11 @@ type Context = SpreadContext & { readonly isAlive: Liveness };
 export class MemberForLimits {
   readonly #context: Context;
   readonly #local: LocalActiveSeries;
-  /** By member: the placement for which its series were fetched, or are being fetched. */
-  readonly #fetched = new Map<NodeName, { readonly placement: PartitionOrder; readonly done: Promise<void> }>();
+  /** By member: the fetch of its series, finished or not. Replaced when this node gains partitions. */
+  #fetches = new Map<NodeName, Promise<void>>();
+  #placement: PartitionOrder | undefined;
+  /** This node's partitions under that placement, a bit each. */
+  #owned: Uint8Array = new Uint8Array();
   #timer: Timer | undefined;
 
   /** Also answers other members. Runs until `stop`. */
@@ -82,30 +85,33 @@ export class MemberForLimits {
   async #fetchAll(): Promise<void> {
     const { state } = this.#context;
     const { placement } = state.topology;
-    if (state.ownedCount === 0) return;
-    for (const peer of this.#askable) {
-      if (this.#fetched.get(peer)?.placement !== placement)
-        this.#fetched.set(peer, { placement, done: this.#fetch(peer) });
+    if (placement !== this.#placement) {
+      const owned = new PartitionSet(state.ownedPartitions()).toBitmap();
+      // When a member joins, the others only lose partitions. They must not all ask each other again.
+      if (owned.some((bits, at) => (bits & ~(this.#owned[at] ?? 0)) !== 0)) this.#fetches = new Map();
+      [this.#placement, this.#owned] = [placement, owned];
     }
-    await Promise.all(Array.from(this.#fetched.values(), ({ done }) => done));
+    if (state.ownedCount === 0) return;
+    for (const peer of this.#askable) if (!this.#fetches.has(peer)) this.#fetches.set(peer, this.#fetch(peer));
+    await Promise.all(this.#fetches.values());
   }
 
   async #fetch(peer: NodeName): Promise<void> {
     const { state, exchange, timing } = this.#context;
-    const partitions = new PartitionSet(state.ownedPartitions()).toBitmap();
+    const fetches = this.#fetches;
     try {
-      for (let index = 0; index < sharesCount; index++) {
+      for (let index = 0; index < sharesCount && fetches === this.#fetches; index++) {
         const { body } = await exchange.ask(
           peer,
           shareQuestion,
-          { index, count: sharesCount, partitions },
+          { index, count: sharesCount, partitions: this.#owned },
           timing.copyDeadlineMs,
         );
         await this.#local.merge(body.content);
       }
     } catch (error) {
       reportIfBug(error);
-      this.#fetched.delete(peer);
+      fetches.delete(peer);
       state.log.debug('active-series-not-fetched', { peer, reason: errorMessage(error) });
     }
   }

@@ -216,7 +216,7 @@ export class NodeState {
 
   /** Ascending. */
   ownedPartitions(): number[] {
-    return [...this.#owned];
+    return this.#owned.filter(() => true);
   }
 
   get ownedCount(): number {
@@ -225,7 +225,7 @@ export class NodeState {
 
   /** Partitions that this node holds without owning them, ascending. */
   foreignPartitions(): number[] {
-    return this.held.without(this.#owned);
+    return this.held.filter((partition) => !this.isOwner(partition));
   }
 
   #findOwned(): PartitionSet {

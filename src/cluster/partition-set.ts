@@ -73,13 +73,12 @@ export class PartitionSet {
     this.#size--;
   }
 
-  /** The partitions that are not in the other set, ascending. */
-  without(other: PartitionSet): number[] {
+  /** Ascending. Several times as quick as the iterator. */
+  filter(isKept: (partition: number) => boolean): number[] {
     const found: number[] = [];
-    const [own, others] = [this.#has, other.#has];
-    for (let partition = 0; partition < own.length; partition++) {
-      if (own[partition] === 1 && others[partition] !== 1) found.push(partition);
-    }
+    const has = this.#has;
+    for (let partition = 0; partition < has.length; partition++)
+      if (has[partition] === 1 && isKept(partition)) found.push(partition);
     return found;
   }
 

@@ -41,7 +41,7 @@ export class FilledPartitions {
 
   /** Includes partitions that this node no longer owns. It keeps them until their new owners have confirmed them. */
   offered(): PartitionSet {
-    return new PartitionSet([...this.#filled].filter((partition) => !this.#isGone(partition)));
+    return new PartitionSet(this.#filled.filter((partition) => !this.#isGone(partition)));
   }
 
   async add(partitions: readonly number[]): Promise<void> {
@@ -51,7 +51,7 @@ export class FilledPartitions {
 
   /** A partition that was dropped is filled again if it comes back. */
   async forgetDropped(): Promise<void> {
-    const gone = [...this.#filled].filter((partition) => this.#isGone(partition));
+    const gone = this.#filled.filter((partition) => this.#isGone(partition));
     for (const partition of gone) this.#filled.delete(partition);
     if (gone.length > 0) await this.#save();
   }
