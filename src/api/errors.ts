@@ -93,6 +93,7 @@ const typeByCode: Readonly<Partial<Record<ErrorCode, ErrorType>>> = {
   DOCUMENTS_TOO_LARGE: 'bad_data',
   DOCUMENTS_UNAVAILABLE: 'unavailable',
   WRITE_UNAVAILABLE: 'unavailable',
+  WRITE_OVERLOADED: 'unavailable',
   WRITE_QUEUE_FULL: 'unavailable',
   LANE_BUSY: 'unavailable',
   RPC_CLOSED: 'unavailable',

@@ -64,6 +64,7 @@ export const statusByCode: Readonly<Partial<Record<ErrorCode, number>>> = {
   WRITE_TYPE_UNSUPPORTED: 415,
   WIRE_TOO_LARGE: 413,
   WIRE_MEMORY_EXHAUSTED: 503,
+  WRITE_OVERLOADED: 503,
   WRITE_QUEUE_FULL: 503,
   LANE_BUSY: 503,
   LOG_FAILED: 503,

@@ -75,6 +75,14 @@ export class BodyRoom {
     };
   }
 
+  /** Counts a body that the node has made itself. It always fits: scrapes and rules limit their own memory, and go before clients. */
+  enterOwn(lengthBytes: number): Pick<HeldBody, 'release'> {
+    const body: Body = { tenant: undefined, heldBytes: 0, movedBytes: 0, movedMs: 0, abandon: undefined };
+    this.#bodies.add(body);
+    this.#hold(body, lengthBytes);
+    return { release: () => this.#release(body) };
+  }
+
   #take(body: Body, count: number): void {
     this.#makeRoom(body, count);
     this.#hold(body, count);

@@ -198,6 +198,7 @@ class Node implements StartedNode, NodeProgress {
       metrics: services.reporter.metrics,
       tenantSwitch: services.tenantSwitch,
       writeRoom: services.queue.room,
+      admission: services.admission,
       isReady: () => services.isReady,
     });
     const { here, elsewhere } = front.urls;

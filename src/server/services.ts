@@ -20,6 +20,7 @@ import { OperatorService } from './operator/index.ts';
 import type { BodyQueue } from './write/body-queue.ts';
 import type { ClusterMember } from './cluster/member.ts';
 import type { ClusterStatusPage } from './cluster/status.ts';
+import { WriteAdmission } from './cluster/write-admission.ts';
 import { ClusterWriteQueue } from './cluster/write-queue.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from './config.ts';
 import { type ConfigurationPorts, NodeConfiguration } from './config-files/configuration.ts';
@@ -76,6 +77,8 @@ export class NodeServices {
   readonly features: Features;
   readonly storage: StorageThreads;
   readonly queue: BodyQueue;
+  /** Undefined for a single node. */
+  readonly admission: WriteAdmission | undefined;
   readonly otlp: OtlpWorker;
   readonly queries: QueryPool;
   readonly reporter: NodeReporter;
@@ -142,8 +145,9 @@ export class NodeServices {
     const questions = questionsTo(() => this.#member?.forLimits);
     this.storage = new StorageThreads(ports, start, config.cluster !== undefined, questions);
     const { ingester, compactor } = this.storage;
-    this.queue = config.cluster
-      ? new ClusterWriteQueue(clock, () => this.joinedMember(), config)
+    this.admission = config.cluster && new WriteAdmission(clock);
+    this.queue = this.admission
+      ? new ClusterWriteQueue(clock, () => this.joinedMember(), this.admission, config)
       : new IngesterClient(ingester, clock, config);
     this.otlp = new OtlpWorker(workers, clock, {
       logLevel,

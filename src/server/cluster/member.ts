@@ -1,6 +1,7 @@
 // This node as a member of its cluster. It opens the node's store, connections and gossip, and runs the cluster's
 // protocols over them. It looks for the cluster until it finds one. Until then, every request gets CLUSTER_NOT_JOINED.
-import { type FormerNode, defaultTenant, type WantedRetention, type WriteSender } from '../../model/index.ts';
+import type { WriteBody } from '../../api/index.ts';
+import { type FormerNode, defaultTenant, type WantedRetention } from '../../model/index.ts';
 import { type DocumentSet } from '../../documents/index.ts';
 import { errorMessage, hasCode, partitionsCount, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
 import {
@@ -27,14 +28,13 @@ import {
 import type { Members } from '../../cluster/members/index.ts';
 import type { Clock, Log, Network, Random, Timer, Workers } from '../../ports/index.ts';
 import type { WriteOutcome } from '../../storage/index.ts';
-import type { WriteVersion } from '../../wire/index.ts';
 import { type ClusterConfig, formatHostPort } from '../config.ts';
 import { GossipClient } from './gossip-client.ts';
 import { clusterRetryMs, gossipLeaveMs } from '../bounds.ts';
 import type { ClusterCollected } from '../metrics/cluster-metrics.ts';
 import type { RetentionOption } from '../options.ts';
 import type { StorageStart } from '../role.ts';
-import { scrapeSender } from '../write/body-queue.ts';
+import { isOwn } from '../write/body-queue.ts';
 import { explainBindFailure, gossipAddressOf, peerAddressOf, peerAddressText } from './addresses.ts';
 import { ClusterStateLog } from './cluster-state-log.ts';
 import { FormingLog } from './forming-log.ts';
@@ -336,23 +336,22 @@ export class ClusterMember {
 
   /**
    * Resolves when the valid samples of a body are on the disks of a quorum. Whether a sample is in the future is
-   * decided by the clocks of most members, so that one wrong clock does not refuse valid samples. `version`: of remote
-   * write. Throws CLUSTER_NOT_JOINED, WRITE_UNAVAILABLE, ….
+   * decided by the clocks of most members, so that one wrong clock does not refuse valid samples.
+   * Throws CLUSTER_NOT_JOINED, WRITE_UNAVAILABLE, ….
    */
   async write(
-    body: Uint8Array,
+    { buffer, lengthBytes, version = 1, tenant = defaultTenant, sender }: WriteBody,
     span?: Span,
-    version: WriteVersion = 1,
-    tenant = defaultTenant,
-    sender?: WriteSender,
+    onDecoded?: () => void,
   ): Promise<Omit<WriteOutcome, 'duplicatesCount'>> {
     const node = this.#joinedNode();
     const { clocks, clusterState, takenFromMs } = node.state;
     const decoding = span?.begin('decode');
     const { takesCompanions } = node;
     const taken = { fromMs: takenFromMs, clockBehindMs: clocks.behindMs, version, tenant, sender, takesCompanions };
-    const decoded = await this.#opened.store.decode(body, taken);
+    const decoded = await this.#opened.store.decode(new Uint8Array(buffer, 0, lengthBytes), taken);
     decoding?.end();
+    onDecoded?.();
     const isEarly = decoded.rejections.some(({ reason }) => reason === 'OUT_OF_BOUNDS_FUTURE');
     if (isEarly && !clocks.hasHeard && clusterState.members.length > 1) {
       decoded.release();
@@ -361,8 +360,8 @@ export class ClusterMember {
         'the samples are in the future, or the clock of this node is slow, which it has not checked yet; send them again',
       );
     }
-    // Results of rules have no sender. Two members may make them for one slot, as they may scrape one.
-    await node.write(decoded, span, !sender || sender.address === scrapeSender.address ? 'scraped' : 'written');
+    // Two members may make the results of a rule for one slot, as they may scrape one.
+    await node.write(decoded, span, isOwn(sender) ? 'scraped' : 'written');
     return decoded;
   }
 

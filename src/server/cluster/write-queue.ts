@@ -1,34 +1,31 @@
 // The write path of a cluster member: the ingester decodes a body, the coordinator sends its samples to their owners,
-// and the client gets its answer when a quorum has them on disk.
+// and the client gets its answer when a quorum has them on disk. Writes of clients wait for admission; the node's own do not.
 import type { WriteBody, WriteResult } from '../../api/index.ts';
 import { codeOf, errorMessage, reportIfBug, type Span } from '../../base/index.ts';
+import { defaultTenant } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { SettingOrigins } from '../setting-notes.ts';
-import { BodyQueue } from '../write/body-queue.ts';
+import { BodyQueue, isOwn } from '../write/body-queue.ts';
 import type { ClusterMember } from './member.ts';
+import type { WriteAdmission } from './write-admission.ts';
 
 export class ClusterWriteQueue extends BodyQueue {
   readonly #joinedMember: () => ClusterMember;
+  readonly #admission: WriteAdmission;
 
   /** `joinedMember` throws CLUSTER_NOT_JOINED while the node starts. */
-  constructor(clock: Clock, joinedMember: () => ClusterMember, settings: SettingOrigins) {
+  constructor(clock: Clock, joinedMember: () => ClusterMember, admission: WriteAdmission, settings: SettingOrigins) {
     super(clock, settings);
     this.#joinedMember = joinedMember;
+    this.#admission = admission;
   }
 
-  protected async store(
-    { buffer, lengthBytes, version, tenant, sender }: WriteBody,
-    span?: Span,
-  ): Promise<WriteResult> {
+  protected async store(body: WriteBody, span?: Span): Promise<WriteResult> {
     try {
-      const body = new Uint8Array(buffer, 0, lengthBytes);
-      const { samplesCount, rejections, written } = await this.#joinedMember().write(
-        body,
-        span,
-        version,
-        tenant,
-        sender,
-      );
+      const member = this.#joinedMember();
+      const { samplesCount, rejections, written } = await (isOwn(body.sender)
+        ? member.write(body, span)
+        : this.#admission.run(body.tenant ?? defaultTenant, (onDecoded) => member.write(body, span, onDecoded)));
       // Only the owners know which samples they had already, and the coordinator does not ask them.
       return { outcome: { samplesCount, duplicatesCount: 0, rejections, written } };
     } catch (error) {

@@ -81,7 +81,7 @@ export class HttpFront {
   /** Throws HTTP_BIND_FAILED, HTTP_TLS. */
   async listen(
     routes: readonly NodeRoute[],
-    guards: Pick<Guards, 'metrics' | 'writeRoom' | 'isReady' | 'tenantSwitch'>,
+    guards: Pick<Guards, 'metrics' | 'writeRoom' | 'admission' | 'isReady' | 'tenantSwitch'>,
   ): Promise<void> {
     const { clock, http, log } = this.#ports;
     const { httpBind, isHttpAdminOn: isAdminOn, externalUrl, variableOptions } = this.#config;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import { readParameterTexts, writeHandler, type WriteQueue } from '../../api/index.ts';
-import { mib } from '../../base/index.ts';
+import { mib, secondMs } from '../../base/index.ts';
 import { SystemRandom } from '../../node/index.ts';
 import type { BodyReservation, HttpHandler, HttpRequest } from '../../ports/index.ts';
 import { AuditLog } from './audit-log.ts';
@@ -12,6 +12,7 @@ import { formsBytesMax, writeQueueBytesMax } from '../bounds.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Access } from '../route.ts';
 import { guarded, newFormRoom } from './middleware.ts';
+import { WriteAdmission } from '../cluster/write-admission.ts';
 import { Origins } from '../origins.ts';
 import { TestLog, writeHeaders } from '../../../test/fixtures/server/node.ts';
 import { Traces } from '../tracing/index.ts';
@@ -21,12 +22,14 @@ const clock = new SimClock(0);
 interface Rooms {
   readonly writeRoom: BodyRoom;
   readonly formRoom: BodyRoom;
+  readonly admission: WriteAdmission | undefined;
 }
 
 function newRooms(): Rooms {
   return {
     writeRoom: new IngesterClient({} as never, clock, { variableOptions: [] }).room,
     formRoom: newFormRoom(clock),
+    admission: undefined,
   };
 }
 
@@ -43,7 +46,7 @@ const answerOf = (access: Access, handler: HttpHandler, rooms: Rooms, areTenants
     tenantSwitch: { isOn: areTenantsOn, turnOn: () => assert.fail('nobody is bound') },
     isAdminOn: true,
     variableOptions: [],
-    isInCluster: false,
+    isInCluster: rooms.admission !== undefined,
     isReady: () => true,
     metrics,
     traces,
@@ -76,6 +79,11 @@ function post(lengthBytes: number, headers: Readonly<Record<string, string>>): S
   };
 }
 
+const read: HttpHandler = async (request) => {
+  await request.readBody(mib, (lengthBytes) => new Uint8Array(lengthBytes));
+  return { status: 204, headers: {} };
+};
+
 test('if waiting writes use up their memory, a write is refused before its body is read, and queries continue', async () => {
   const rooms = newRooms();
   const held = rooms.writeRoom.enter(0);
@@ -93,11 +101,27 @@ test('if waiting writes use up their memory, a write is refused before its body 
   assert.equal((await query(post(1000, {}))).status, 200);
 });
 
+test('an overloaded member refuses writes before their bodies are read, ends one connection a second, and serves queries', async () => {
+  const time = new SimClock(0);
+  const rooms = { ...newRooms(), admission: new WriteAdmission(time) };
+  for (let i = 0; i < 100; i++) void rooms.admission.run('default', () => new Promise(() => {}));
+  const observer = { skipped: () => {}, refused: () => {} };
+  const limits = { bodyBytesMax: mib, retryAfterSeconds: 1 };
+  const write = answerOf('write', writeHandler({} as WriteQueue, limits, observer), rooms);
+  const connections = [];
+  for (const pauseMs of [5 * secondMs, 0, secondMs]) {
+    await time.advance(pauseMs);
+    const request = post(1000, writeHeaders);
+    const { status, headers, body } = await write(request);
+    assert.deepEqual([status, headers['retry-after'], request.isRead()], [503, '1', false]);
+    assert.match(String(body), /^WRITE_OVERLOADED: /);
+    connections.push(headers['connection']);
+  }
+  assert.deepEqual(connections, ['close', undefined, 'close']);
+  assert.equal((await answerOf('read', read, rooms)(post(1000, {}))).status, 204);
+});
+
 test('once tenants are on, a write counts for its tenant, and must wait if that has more than its share', async () => {
-  const read: HttpHandler = async (request) => {
-    await request.readBody(mib, (lengthBytes) => new Uint8Array(lengthBytes));
-    return { status: 204, headers: {} };
-  };
   const isTakenBeside = async (tenant: string, areTenantsOn: boolean): Promise<boolean> => {
     const rooms = newRooms();
     rooms.writeRoom.enter(0, tenant).take(writeQueueBytesMax / 2);

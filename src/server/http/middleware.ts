@@ -1,13 +1,14 @@
-// The checks for every HTTP route: access, tenants, requests from pages of other origins, memory of bodies, and metrics. A
-// handler gets only requests that passed them, and its errors become answers. Every request for an `admin` or `rules` route is logged.
+// The checks for every HTTP route: access, tenants, requests from pages of other origins, overload, memory of bodies, and metrics.
+// A handler gets only requests that passed them, and its errors become answers. Every request for an `admin` or `rules` route is logged.
 import { answeringErrors, ApiError, errorAnswer, toApiError } from '../../api/index.ts';
 import { mib, type Span } from '../../base/index.ts';
-import { onlyTenant, tenantsText } from '../../model/index.ts';
+import { defaultTenant, onlyTenant, tenantsText } from '../../model/index.ts';
 import type { Clock, HttpAnswer, HttpHandler, HttpRequest, HttpRoute, Log } from '../../ports/index.ts';
 import type { Gate } from '../access/index.ts';
 import type { AuditLog } from './audit-log.ts';
 import { BodyRoom, type HeldBody } from '../body-room.ts';
 import { formsBytesMax } from '../bounds.ts';
+import type { WriteAdmission } from '../cluster/write-admission.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Origins } from '../origins.ts';
 import type { Access, NodeRoute } from '../route.ts';
@@ -32,6 +33,8 @@ export interface Guards extends SettingOrigins {
   /** Writes and other requests have separate limits, so that neither can block the other. */
   readonly writeRoom: BodyRoom;
   readonly formRoom: BodyRoom;
+  /** Undefined for a single node. */
+  readonly admission: WriteAdmission | undefined;
 }
 
 /** Memory for the bodies of all requests but writes. Most of them are queries. */
@@ -77,9 +80,8 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
     const followed = route.isFollowed
       ? guards.traces.follow(request, path, access === 'write', caller.tenants)
       : undefined;
-    const room = access === 'write' ? guards.writeRoom : guards.formRoom;
-    const sharer = guards.tenantSwitch.isOn ? onlyTenant(caller.tenants) : undefined;
-    const counted = new CountedRequest(request, caller, (bytes) => room.enter(bytes, sharer), followed?.span);
+    const enter = (lengthBytes: number): HeldBody => enterBody(lengthBytes, access, caller, guards);
+    const counted = new CountedRequest(request, caller, enter, followed?.span);
     let status = 500;
     try {
       const given = await handler(counted);
@@ -121,12 +123,21 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
   return { methods, path, handler: withHeaders };
 }
 
+/** The last check before a body is read. Throws WRITE_OVERLOADED, or the error of a full room. */
+function enterBody(lengthBytes: number, access: Access, { tenants }: Caller, guards: Guards): HeldBody {
+  const tenant = onlyTenant(tenants);
+  if (access === 'write') guards.admission?.check(tenant ?? defaultTenant);
+  const room = access === 'write' ? guards.writeRoom : guards.formRoom;
+  return room.enter(lengthBytes, guards.tenantSwitch.isOn ? tenant : undefined);
+}
+
 /**
  * Whether another member may do better. The node then ends the connection: a load balancer that forwards connections, such as
  * a Service of Kubernetes, chooses a node only for a new one, and clients keep theirs for as long as they can.
  */
 function isBetterElsewhere(access: Access, { status }: HttpAnswer, guards: Guards): boolean {
   if (!guards.isInCluster || access === 'public') return false;
+  if (status === 503 && access === 'write' && guards.admission) return guards.admission.dismissesSender();
   return status === 503 || (access === 'read' && !guards.isReady());
 }
 

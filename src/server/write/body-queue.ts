@@ -14,6 +14,9 @@ const pauseMs = 250;
 /** Without a sender, a target could pass its series off as the node's own, which no limit refuses. */
 export const scrapeSender = { user: '', address: 'scraping' };
 
+/** Whether the node has made the samples itself: by a scrape, or by a rule, whose results have no sender. */
+export const isOwn = (sender: WriteBody['sender']): boolean => !sender || sender.address === scrapeSender.address;
+
 export abstract class BodyQueue implements WriteQueue {
   readonly #buffers = new BodyBuffers();
   /** Memory of bodies that are being read or wait for their answer. */
@@ -48,10 +51,9 @@ export abstract class BodyQueue implements WriteQueue {
 
   /** The same for samples that came from outside, with all rejections. */
   async appendFor(sender: WriteBody['sender'], body: Uint8Array, tenant?: string): Promise<readonly WriteRejection[]> {
-    const held = this.room.enter(body.length);
+    const held = this.room.enterOwn(body.length);
     const buffer = this.takeBuffer(body.length);
     try {
-      held.take(body.length);
       new Uint8Array(buffer).set(body);
       const result = await this.write({ buffer, lengthBytes: body.length, tenant, sender });
       if ('errorCode' in result)
