@@ -45,7 +45,7 @@ export const fullStages = [['earlier-releases'], ['test:long', ...besideLongTest
 /** The long tests of three parts of `.ci/run full`, by their folder in `src/`, `sim/` or `test/`. */
 const foldersByPart = {
   storage: ['backup', 'backups', 'bucket', 'crash', 'engine', 'integrity', 'object-store', 'storage', 'wasm'],
-  cluster: ['cluster', 'interop', 'life', 'node', 'shortcuts', 'tenants', 'view'],
+  cluster: ['cluster', 'cost', 'interop', 'life', 'node', 'shortcuts', 'tenants', 'view'],
   prometheus: ['day', 'differential', 'e2e', 'long-range', 'operator', 'promql', 'rules', 'scrape'],
 };
 
@@ -84,9 +84,13 @@ export const nightlyStages = (seed) => [
     `sim scrape ${seed} 300`,
     `trial cluster growth ${seed}`,
     `trial edit ${seed}`,
+    'sim cost 30',
     'trial flood',
   ],
   // These judge by the clock, and need the machine for themselves.
+  [`trial cluster wide ${seed}`],
+  [`trial cluster overload ${seed}`],
+  [`trial cluster twenty ${seed}`],
   ['trial scrape'],
   ['trial neighbour'],
   ['trial crowd'],

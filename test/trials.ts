@@ -18,7 +18,7 @@ export const trials: Readonly<Record<string, Trial>> = {
   cluster: {
     entry: 'cluster/main.ts',
     usage: '[COURSE [SEED [FAULT]]]',
-    proves: 'no acknowledged sample is lost while nodes are killed, stuck, cut off, wiped or upgraded',
+    proves: 'no acknowledged sample is lost while nodes are killed, stuck, cut off, wiped, overloaded or upgraded',
   },
   scrape: {
     entry: 'scrape/main.ts',

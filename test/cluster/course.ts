@@ -1,6 +1,6 @@
 // Courses of faults over a cluster under load, and what has to hold in the end. Each is run by `main.ts`; the brief ones in CI too.
 import { ownFormats } from '../../src/cluster/index.ts';
-import { secondMs } from '../../src/base/index.ts';
+import { minuteMs, secondMs } from '../../src/base/index.ts';
 import { lastReleaseVersion, type ReleaseVersion } from '../support/last-release.ts';
 import { alerting } from './alert-watch.ts';
 import {
@@ -19,17 +19,32 @@ import {
   reading,
   restarted,
   setBack,
+  slowed,
   stuck,
   upgraded,
   wiped,
+  writtenAtRest,
+  zoneLost,
 } from './faults.ts';
 import type { MachineRoom } from './machines.ts';
+import { ordinary, overloaded, recovered } from './overload.ts';
 import { lastingAlerts, rulesEvaluated, rulesRefused, rulesSet } from './rule-steps.ts';
 import { type Cast, type Load, Stage } from './stage.ts';
 
 const smallDisk = 2;
-const lightLoad: Load = { seriesPerStep: 10, groupsCount: 4, pauseMs: 100, checkersCount: 2, hasPrometheus: false };
-const fullLoad: Load = { seriesPerStep: 25, groupsCount: 20, pauseMs: 100, checkersCount: 2, hasPrometheus: true };
+const lightLoad: Load = {
+  seriesPerStep: 10,
+  groupsCount: 4,
+  pauseMs: 100,
+  checkersCount: 2,
+  checkPauseMs: 20,
+  hasPrometheus: false,
+};
+const fullLoad: Load = { ...lightLoad, seriesPerStep: 25, groupsCount: 20, hasPrometheus: true };
+/** Each write and each query reaches every member, so many members on one machine can afford only a few. */
+const wideLoad: Load = { ...lightLoad, seriesPerStep: 50, pauseMs: secondMs, checkersCount: 1, checkPauseMs: 400 };
+
+const indexesBelow = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
 
 const restartedInTurn = (index: number): Fault => inTurn(index, restarted(index, 0));
 
@@ -52,15 +67,16 @@ function formatsOf(version: ReleaseVersion): Record<string, number> {
 }
 
 /** A release and this version in one cluster, upgraded and set back node by node. Then each fills the other. */
-function upgradeFrom(version: ReleaseVersion): Course {
+function upgradeFrom(version: ReleaseVersion, nodesCount: number): Course {
+  const all = indexesBelow(nodesCount);
   const formats = formatsOf(version);
   const hasRules = 'documents' in formats;
   const alerts = lastingAlerts();
   const alertsGoOn = hasRules ? [alerts.goOn(0)] : [];
   // Each time, all senders are of the other version.
-  const fills = [filledByPieces(), ...[0, 1, 2].map(upgraded), filledByPieces(version)];
+  const fills = [filledByPieces(), ...all.map(upgraded), filledByPieces(version)];
   return {
-    nodesCount: 3,
+    nodesCount,
     load: lightLoad,
     beginsWith: version,
     scrapes: 'scraping' in formats,
@@ -72,8 +88,7 @@ function upgradeFrom(version: ReleaseVersion): Course {
       reading(formats),
       ...(hasRules ? [] : [rulesRefused(0)]),
       killed(1, 0),
-      upgraded(1),
-      upgraded(2),
+      ...all.slice(1).map(upgraded),
       reading(Object.fromEntries(ownFormats)),
       rulesSet(1),
       nothing(5 * secondMs, 'all of this version'),
@@ -81,7 +96,7 @@ function upgradeFrom(version: ReleaseVersion): Course {
       setBack(2, version),
       reading(formats),
       killed(0, 0),
-      setBack(1, version),
+      ...[...all.slice(3), 1].map((index) => setBack(index, version)),
       rulesEvaluated(0),
       setBack(0, version),
       ...alertsGoOn,
@@ -164,13 +179,48 @@ export const courses: Readonly<Record<string, Course>> = {
       setBack(0, lastReleaseVersion),
     ],
   },
-  versions: upgradeFrom(lastReleaseVersion),
-  'earlier-version': upgradeFrom('0.2.0'),
-  'oldest-version': upgradeFrom('0.1.0'),
+  versions: upgradeFrom(lastReleaseVersion, 5),
+  'earlier-version': upgradeFrom('0.2.0', 3),
+  'oldest-version': upgradeFrom('0.1.0', 3),
   growth: {
     nodesCount: 5,
     load: fullLoad,
     faults: [nothing(60 * secondMs, 'five nodes'), added(1), nothing(10 * secondMs, 'six nodes')],
+  },
+  // More members than copies, so that no member has everything, and late writes have fallback replicas.
+  wide: {
+    nodesCount: 3,
+    zones: ['a', 'b', 'c'],
+    load: wideLoad,
+    scrapes: true,
+    alerts: true,
+    faults: [
+      rulesSet(0),
+      added(5, 8 * secondMs),
+      slowed(3, 20 * secondMs),
+      ordinary,
+      zoneLost('b', 15 * secondMs),
+      overloaded({ kind: 'known', probeMs: 10 * secondMs, connectionsCounts: [1_024], durationMs: 2 * minuteMs }),
+      recovered,
+      ...indexesBelow(8).map(restartedInTurn),
+      decommissioned(4, 5, 6, 7),
+      rulesEvaluated(0),
+    ],
+  },
+  overload: {
+    nodesCount: 8,
+    load: wideLoad,
+    scrapes: true,
+    alerts: true,
+    faults: (['known', 'new'] as const).map((kind) =>
+      overloaded({ kind, probeMs: 5 * secondMs, connectionsCounts: [16, 256, 1_024], durationMs: 20 * secondMs }),
+    ),
+  },
+  twenty: {
+    nodesCount: 20,
+    load: { ...wideLoad, seriesPerStep: 2_000, groupsCount: 1 },
+    isIdle: true,
+    faults: [writtenAtRest],
   },
 };
 

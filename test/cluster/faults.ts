@@ -115,17 +115,34 @@ export function reading(formats: Readonly<Record<string, number>>): Fault {
   };
 }
 
+async function killTogether(nodes: readonly FleetNode[], lasting: Lasting): Promise<void> {
+  await Promise.all(nodes.map((node) => node.kill()));
+  await last(lasting);
+  await Promise.all(nodes.map((node) => node.start()));
+}
+
 /** Two of them away at once: what owners two of which are away hold is warned of; writes go on where two nodes are left. */
 export function bothKilled(indexes: readonly [number, number], lasting: Lasting): Fault {
   return {
     name: `SIGKILL of nodes ${indexes.join(' and ')}`,
     afterMs: restMs,
-    async happen({ fleet }) {
-      const nodes = indexes.map((index) => fleet.node(index));
-      await Promise.all(nodes.map((node) => node.kill()));
-      await last(lasting);
-      await Promise.all(nodes.map((node) => node.start()));
-    },
+    happen: ({ fleet }) =>
+      killTogether(
+        indexes.map((index) => fleet.node(index)),
+        lasting,
+      ),
+  };
+}
+
+export function zoneLost(zone: string, lasting: Lasting): Fault {
+  return {
+    name: `SIGKILL of zone ${zone}`,
+    afterMs: restMs,
+    happen: ({ fleet }) =>
+      killTogether(
+        fleet.members.filter((node) => node.zone === zone),
+        lasting,
+      ),
   };
 }
 
@@ -133,10 +150,7 @@ export function bothKilled(indexes: readonly [number, number], lasting: Lasting)
 export const allKilled: Fault = {
   name: 'SIGKILL of all at once',
   afterMs: restMs,
-  async happen({ fleet: { members } }) {
-    await Promise.all(members.map((node) => node.kill()));
-    await Promise.all(members.map((node) => node.start()));
-  },
+  happen: ({ fleet }) => killTogether(fleet.members, 0),
 };
 
 export function stuck(index: number, lasting: Lasting): Fault {
@@ -149,6 +163,22 @@ export function stuck(index: number, lasting: Lasting): Fault {
       await last(lasting);
       node.resume();
       await fleet.reconnected(node, wholeTimeoutMs);
+    },
+  };
+}
+
+/** It runs for a fifth of the time, in turns so short that nobody takes it for dead. All promises hold, also its own. */
+export function slowed(index: number, durationMs: number): Fault {
+  return {
+    name: `node ${index} is slow`,
+    afterMs: restMs,
+    async happen({ fleet }) {
+      const { pid } = fleet.node(index).process;
+      for (const endMs = performance.now() + durationMs; performance.now() < endMs; await sleep(100)) {
+        process.kill(pid, 'SIGSTOP');
+        await sleep(400);
+        process.kill(pid, 'SIGCONT');
+      }
     },
   };
 }
@@ -204,13 +234,14 @@ export function wiped(index: number): Fault {
   };
 }
 
-export function added(count: number): Fault {
+/** With `spacingMs` between their starts, many nodes do not take all CPU time from the members while they load their code. */
+export function added(count: number, spacingMs = 0): Fault {
   return {
-    name: `${count} added at once`,
+    name: `${count} added ${spacingMs > 0 ? 'in turn' : 'at once'}`,
     afterMs: restMs,
     async happen({ fleet, journal }) {
       const nodes = Array.from({ length: count }, () => fleet.add());
-      await Promise.all(nodes.map((node) => node.start()));
+      await Promise.all(nodes.map((node, index) => sleep(index * spacingMs).then(() => node.start())));
       const tookMs = await fleet.whole('moved', mendedTimeoutMs);
       journal.note(`filled ${(tookMs / secondMs).toFixed(1)} s after all were active`);
     },
@@ -235,19 +266,35 @@ export function filledByPieces(version?: ReleaseVersion): Fault {
   };
 }
 
-export function decommissioned(index: number): Fault {
+/** They hand over at the same time. */
+export function decommissioned(...indexes: readonly number[]): Fault {
   return {
-    name: `node ${index} is decommissioned`,
+    name:
+      indexes.length > 1 ? `nodes ${indexes.join(', ')} are decommissioned` : `node ${indexes[0]} is decommissioned`,
     afterMs: restMs,
     async happen({ fleet, journal }) {
-      const node = fleet.node(index);
-      await node.decommission();
-      const tookMs = await fleet.left(node, mendedTimeoutMs);
-      journal.note(`it had handed over all that it held after ${(tookMs / secondMs).toFixed(1)} s`);
-      await node.stop();
+      const nodes = indexes.map((index) => fleet.node(index));
+      for (const node of nodes) await node.decommission();
+      const leave = async (node: FleetNode): Promise<void> => {
+        const tookMs = await fleet.left(node, mendedTimeoutMs);
+        journal.note(`${node.name} had handed over all that it held after ${(tookMs / secondMs).toFixed(1)} s`);
+        await node.stop();
+      };
+      await Promise.all(nodes.map(leave));
     },
   };
 }
+
+/** In an idle cluster: nothing is left to move or to repair, and then a write is acknowledged. */
+export const writtenAtRest: Fault = {
+  name: 'the members come to rest, and take a write',
+  afterMs: 0,
+  async happen({ fleet, journal, writers }) {
+    const tookMs = await fleet.whole('mended', mendedTimeoutMs);
+    journal.note(`${fleet.members.length} members were at rest after ${(tookMs / secondMs).toFixed(1)} s`);
+    await writers[0]?.writeOnce();
+  },
+};
 
 const deletedName = 'cluster_test_deleted';
 const deletedSeriesCount = 50;

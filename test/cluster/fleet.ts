@@ -35,6 +35,7 @@ export class FleetNode {
   readonly machine: Machine;
   readonly name: string;
   readonly url: string;
+  readonly zone: string | undefined;
   /** Changes with every change of the condition: what began before one is not judged. */
   epoch = 0;
   /** Since it was first ready, until it has left. */
@@ -50,8 +51,9 @@ export class FleetNode {
   readonly #options: readonly string[];
 
   /** `options`: those that all nodes share, as they are at each start. */
-  constructor(index: number, machine: Machine, options: readonly string[]) {
+  constructor(index: number, machine: Machine, options: readonly string[], zone: string | undefined) {
     this.index = index;
+    this.zone = zone;
     this.machine = machine;
     this.name = `${machine.address}:${gossipPort}`;
     this.url = `http://${machine.address}:${httpPort}`;
@@ -90,6 +92,7 @@ export class FleetNode {
       `--gossip-bind-addr=${address}:${gossipPort}`,
       ...this.#options,
       '--retention=100y',
+      ...(this.zone ? [`--zone=${this.zone}`] : []),
       ...(this.lanes && this.program === repositoryRoot ? [`--lanes=${this.lanes}`] : []),
     ];
     const [command = '', ...commandArguments] = [...prefix, ...node];
@@ -190,18 +193,22 @@ export class Fleet {
   readonly nodes: FleetNode[] = [];
   /** Of all nodes. */
   readonly options: string[];
+  /** While it is, members may refuse writes at the door. */
+  isOverloaded = false;
+  readonly #zones: readonly string[];
   readonly #room: MachineRoom;
   readonly #journal: Journal;
   /** Stores given up and not made good for yet: each may hold what is nowhere else. */
   #unhealedCount = 0;
 
-  /** The first three machines are everybody's `--peers`. */
-  constructor(room: MachineRoom, journal: Journal, machines: readonly Machine[]) {
+  /** The first three machines are everybody's `--peers`. Nodes are dealt to the zones in turn. */
+  constructor(room: MachineRoom, journal: Journal, machines: readonly Machine[], zones: readonly string[] = []) {
+    this.#zones = zones;
     this.#room = room;
     this.#journal = journal;
     const peers = machines.slice(0, 3).map(({ address }) => `${address}:${gossipPort}`);
     this.options = [`--peers=${peers.join(',')}`];
-    for (const [index, machine] of machines.entries()) this.nodes.push(new FleetNode(index, machine, this.options));
+    for (const machine of machines) this.add(machine);
   }
 
   node(index: number): FleetNode {
@@ -211,15 +218,23 @@ export class Fleet {
   }
 
   /** A further machine with a node that is not started. */
-  add(): FleetNode {
+  add(machine = this.#room.machine(this.nodes.length)): FleetNode {
     const index = this.nodes.length;
-    const node = new FleetNode(index, this.#room.machine(index), this.options);
+    const node = new FleetNode(index, machine, this.options, this.#zones[index % this.#zones.length]);
     this.nodes.push(node);
     return node;
   }
 
   get members(): readonly FleetNode[] {
     return this.nodes.filter(({ isMember }) => isMember);
+  }
+
+  /** The sum over all members of a metric without labels. */
+  async total(metric: string): Promise<number> {
+    const texts = await Promise.all(this.members.map(async ({ url }) => (await fetch(`${url}/metrics`)).text()));
+    const total = texts.reduce((sum, text) => sum + Number(new RegExp(`^${metric} (.*)$`, 'm').exec(text)?.[1]), 0);
+    if (Number.isNaN(total)) throw new Error(`a member has no ${metric}`);
+    return total;
   }
 
   /** A store was given up: queries do without it until `whole` finds that it is made up for. */
@@ -257,7 +272,9 @@ export class Fleet {
    */
   async whole(goal: Goal, timeoutMs: number): Promise<number> {
     const startedMs = performance.now();
-    for (let toldMs = startedMs; ; await sleep(pollMs)) {
+    // For its status a member asks all others, so a round costs as the square of their number.
+    const pauseMs = pollMs * Math.max(1, (this.members.length / 4) ** 2);
+    for (let toldMs = startedMs; ; await sleep(pauseMs)) {
       const statuses = await Promise.all(
         this.members.map((node) => node.status().catch((error: unknown) => `${node.name}: ${String(error)}`)),
       );
@@ -314,6 +331,15 @@ export class Fleet {
     await this.#until(timeoutMs, `${node.name} has not left`, async () => (await node.status()).state === 'left');
     node.isMember = false;
     return performance.now() - startedMs;
+  }
+
+  /** Hints that were delivered stay until the next flush. Causes one, and waits until they are gone. */
+  async hintsDropped(node: FleetNode, timeoutMs: number): Promise<void> {
+    // Earlier releases drop them at once, and have no such count.
+    const areGone = async (): Promise<boolean> => !(await node.status()).partitions.delivered;
+    if (await areGone()) return;
+    await node.flush();
+    await this.#until(timeoutMs, `${node.name} keeps delivered hints after a flush`, areGone);
   }
 
   async #until(timeoutMs: number, otherwise: string, condition: () => Promise<boolean>): Promise<void> {

@@ -9,7 +9,7 @@ interface Phase {
   readonly writesMs: number[];
   readonly queriesMs: number[];
   samplesCount: number;
-  /** Refusals that are no violation: the node asked was down, cut off or full, or this machine stood still. */
+  /** Refusals that are no violation: the node asked was down, cut off, full or overloaded, or this machine stood still. */
   excusedCount: number;
   warnedCount: number;
   violationsCount: number;
@@ -82,12 +82,12 @@ export class Journal {
     if (++this.violationsCount <= printedMax) this.note(`VIOLATION in "${this.#current.name}": ${what}`);
   }
 
-  /** Writes of the phases that `isChosen` says, in ms: what q of them took at most. */
-  writesMs(isChosen: (name: string) => boolean, q: number): number {
-    const all = this.#phases.filter(({ name }) => isChosen(name)).flatMap(({ writesMs }) => writesMs);
+  /** NaN if the phase had none. */
+  medianMs(phaseName: string, what: 'writes' | 'queries'): number {
+    const all = this.#phases.find(({ name }) => name === phaseName)?.[`${what}Ms`] ?? [];
     return quantile(
       all.toSorted((a, b) => a - b),
-      q,
+      0.5,
     );
   }
 

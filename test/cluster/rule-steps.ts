@@ -1,4 +1,4 @@
-// Rules in a cluster whose members change their versions.
+// Rules in a cluster whose members come, go and change their versions.
 import assert from 'node:assert/strict';
 import { until } from '../fixtures/server/node.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
@@ -10,7 +10,7 @@ const groupsCount = 6;
 
 const recordingRules = (index: number): string => `{record: clock${index}, expr: time()}`;
 
-async function setRules(
+export async function setRules(
   { url }: FleetNode,
   namespace = 'n',
   rulesOf = recordingRules,

@@ -1,10 +1,8 @@
 // Targets that the members scrape through a whole course. They respond at once, so the manual allows no scrape to be missed while one
 // member at a time stops or dies (docs/operating/scraping.md). A slot is excused only if the machine has stalled around it.
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
 import { secondMs } from '../../src/base/index.ts';
 import { until } from '../fixtures/server/node.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
@@ -12,7 +10,7 @@ import type { FleetNode } from './fleet.ts';
 import type { Journal } from './journal.ts';
 
 /** So many that some are due whenever a member stops. */
-const targetsCount = 60;
+export const targetsCount = 60;
 const intervalMs = 10 * secondMs;
 
 export class ScrapedTargets {
@@ -24,8 +22,8 @@ export class ScrapedTargets {
     this.#journal = journal;
   }
 
-  /** Resolves to the options with which a node scrapes them. */
-  async listen(host: string, folder: string): Promise<string[]> {
+  /** Resolves to the section of the configuration with which a node scrapes them. */
+  async listen(host: string): Promise<object> {
     const server = createServer((_, response) => {
       if (this.#journal.stalls.since(performance.now())) this.#stalledAtMs.push(Date.now());
       response.writeHead(200, { 'content-type': 'text/plain' }).end(`elapsed_seconds_total ${process.uptime()}\n`);
@@ -36,10 +34,8 @@ export class ScrapedTargets {
       targets: [address],
       labels: { instance: `t${index}` },
     }));
-    const file = join(folder, 'scraping.yml');
     const job = { job_name: 'scraped', scrape_interval: `${intervalMs}ms`, static_configs: groups };
-    writeFileSync(file, JSON.stringify({ scrape_configs: [job] }));
-    return ['--scrape=on', `--config-file=${file}`];
+    return { scrape_configs: [job] };
   }
 
   /** Waits until all are up. No scrape may be missed from then on. */

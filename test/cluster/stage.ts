@@ -1,11 +1,13 @@
 // Everything that a course of faults needs, from the first node's start to the last comparison: nodes, load, checkers, journal.
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hourMs, mib, secondMs, windowMs } from '../../src/base/index.ts';
 import { withoutKnownBugs } from '../support/internal-errors.ts';
 import { release, type ReleaseVersion } from '../support/last-release.ts';
 import { Checker } from './checker.ts';
 import { compareCopies } from './copies.ts';
+import { FiringAlerts } from './firing-alerts.ts';
 import { Fleet, type FleetNode } from './fleet.ts';
 import { Journal } from './journal.ts';
 import type { MachineRoom } from './machines.ts';
@@ -17,7 +19,6 @@ const smallDiskBytes = 192 * mib;
 // Data of ended windows, so that copies can be compared: two days old, at fifty times the pace of the clock.
 const lateMs = 48 * hourMs;
 const lateStepMs = 5 * secondMs;
-const checkPauseMs = 20;
 export const wholeTimeoutMs = 180 * secondMs;
 export const mendedTimeoutMs = 600 * secondMs;
 
@@ -26,17 +27,23 @@ export interface Load {
   readonly groupsCount: number;
   readonly pauseMs: number;
   readonly checkersCount: number;
+  readonly checkPauseMs: number;
   /** A real Prometheus writes too. */
   readonly hasPrometheus: boolean;
 }
 
 export interface Cast {
   readonly nodesCount: number;
+  readonly zones?: readonly string[];
   readonly load: Load;
+  /** Nothing is written or asked until a step of the course does so. */
+  readonly isIdle?: boolean;
   /** All nodes are of this release at first, and nothing may be lost or set aside. */
   readonly beginsWith?: ReleaseVersion;
   /** The members also scrape, and must miss nothing. */
   readonly scrapes?: boolean;
+  /** What they scrape makes alerts fire, which must not resolve. */
+  readonly alerts?: boolean;
   /** The node whose disk can be filled. */
   readonly smallDisk?: number;
 }
@@ -47,10 +54,12 @@ export class Stage {
   readonly writers: readonly Writer[];
   readonly checkers: readonly Checker[];
   readonly #load: Load;
+  readonly #isIdle: boolean;
   readonly #beginsWith: ReleaseVersion | undefined;
   readonly #root: string;
   readonly #hostAddress: string;
   readonly #targets: ScrapedTargets | undefined;
+  readonly #alerts: FiringAlerts | undefined;
   readonly #startedMs = Date.now();
   /** Asked once more of the mended cluster. */
   readonly lastChecks: (() => Promise<void>)[] = [];
@@ -60,15 +69,17 @@ export class Stage {
   constructor(root: string, room: MachineRoom, cast: Cast, seed: number) {
     const { nodesCount, load, smallDisk } = cast;
     this.#load = load;
+    this.#isIdle = cast.isIdle ?? false;
     this.#beginsWith = cast.beginsWith;
     this.#root = root;
     this.journal = new Journal((line) => console.log(line));
     this.#hostAddress = room.hostAddress;
     this.#targets = cast.scrapes ? new ScrapedTargets(this.journal) : undefined;
+    this.#alerts = cast.alerts ? new FiringAlerts(this.journal) : undefined;
     const machines = Array.from({ length: nodesCount }, (_, index) =>
       room.machine(index, index === smallDisk ? smallDiskBytes : undefined),
     );
-    this.fleet = new Fleet(room, this.journal, machines);
+    this.fleet = new Fleet(room, this.journal, machines, cast.zones);
     const writer = (name: string, home: FleetNode | undefined, isLive: boolean): Writer =>
       new Writer(
         {
@@ -100,16 +111,25 @@ export class Stage {
   /** Starts all nodes at once, then the load. */
   async begin(): Promise<void> {
     if (this.#beginsWith) for (const node of this.fleet.nodes) node.program = release(this.#beginsWith);
-    if (this.#targets) this.fleet.options.push(...(await this.#targets.listen(this.#hostAddress, this.#root)));
+    if (this.#targets) {
+      const [file, host] = [join(this.#root, 'config.yml'), this.#hostAddress];
+      writeFileSync(
+        file,
+        JSON.stringify({ ...(await this.#targets.listen(host)), ...(await this.#alerts?.listen(host)) }),
+      );
+      this.fleet.options.push('--scrape=on', `--config-file=${file}`);
+    }
     this.journal.begin('all start at once');
     await Promise.all(this.fleet.nodes.map((node) => node.start()));
     await this.fleet.whole('members', wholeTimeoutMs);
     await this.#targets?.begin(this.fleet.node(0));
     if (this.#load.hasPrometheus) this.#scraper = await Scraper.start(this.#root, this.fleet.nodes);
+    if (this.#isIdle) return;
     this.#running = Promise.all([
       ...this.writers.map((writer) => writer.run()),
-      ...this.checkers.map((checker) => checker.run(checkPauseMs)),
+      ...this.checkers.map((checker) => checker.run(this.#load.checkPauseMs)),
     ]);
+    await this.#alerts?.begin(this.fleet.node(0));
   }
 
   /** One phase: what happens, then the load for a while longer. */
@@ -130,6 +150,7 @@ export class Stage {
     await Promise.all(this.checkers.slice(0, 1).map((checker) => checker.everything()));
     for (const check of this.lastChecks) await check();
     for (const node of this.fleet.members) await this.#targets?.verify(node);
+    await this.#alerts?.verify(this.fleet.node(0));
     await this.#scraper?.verify(this.fleet, this.journal);
     await this.#scraper?.stop();
     this.journal.begin('comparison of the stores');
@@ -137,6 +158,7 @@ export class Stage {
     const lostCount = Math.max(
       ...(await Promise.all(members.map((node) => node.status()))).map(({ losses }) => losses.length),
     );
+    await Promise.all(members.map((node) => this.fleet.hintsDropped(node, wholeTimeoutMs)));
     await Promise.all(members.map((node) => node.stop()));
     if (this.#beginsWith) {
       if (lostCount > 0) this.journal.violated(`${lostCount} stores were given up`);

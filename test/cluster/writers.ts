@@ -118,6 +118,7 @@ export class Writer {
       if (node) {
         const { epoch } = node;
         const isPromised = this.#fleet.promisesWrites(node);
+        const wasOverloaded = this.#fleet.isOverloaded;
         const startedMs = performance.now();
         this.sentCount = step + 1;
         const failure = await this.#send(node, body);
@@ -130,12 +131,21 @@ export class Writer {
         const hasLeft = node.isLeaving && failure.includes('is left; send it to another node');
         // The other members may have been killed while this write was under way.
         const wasPromised = isPromised && this.#fleet.promisesWrites(node);
-        if (!wasPromised || hasLeft || node.epoch !== epoch || this.#journal.stalls.since(startedMs))
+        const isShed = (wasOverloaded || this.#fleet.isOverloaded) && failure.startsWith('503: WRITE_OVERLOADED');
+        if (!wasPromised || isShed || hasLeft || node.epoch !== epoch || this.#journal.stalls.since(startedMs))
           this.#journal.excused();
         else this.#journal.violated(`write at ${node.name} failed after ${Math.round(tookMs)} ms: ${failure}`);
       }
       await sleep(retryPauseMs);
     }
+  }
+
+  /** Instead of `run`: only the first step, which must be acknowledged at the first attempt. */
+  async writeOnce(): Promise<void> {
+    const writing = this.#write(0);
+    this.stop();
+    await writing;
+    if (this.acknowledgedCount === 0) throw new Error(`the write of ${this.options.name} was not acknowledged`);
   }
 
   async run(): Promise<void> {

@@ -1,0 +1,133 @@
+// More writes than a cluster can store. It must go on storing most of what it could before, refuse the rest at the door, take no member for
+// dead, and recover by itself. All limits are ratios to what the same members did earlier in the run, so they hold on any quiet machine.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { minuteMs, secondMs } from '../../src/base/index.ts';
+import type { Fault } from './faults.ts';
+import type { Stage } from './stage.ts';
+import { type Offer, type Outcome, samplesPerWrite, type SeriesKind, Surge } from './surge.ts';
+
+const overloadFactor = 3;
+/** Offered beyond that, because the last requests may find no free connection in time. */
+const offerMargin = 1.05;
+const storedShareMin = 0.7;
+/** Of the writes that were let in. */
+const failedShareMax = 0.01;
+/** The first also warms the members up. */
+const probedConnections = [8, 16, 32, 64];
+const watchMs = 15 * secondMs;
+const ordinaryCoresMax = 1;
+/** How many times as long as before the median write or query may take in a cluster that has recovered. */
+const slowdownMax = 2;
+
+const hintsMetric = 'timbala_cluster_writes_hints_sent_total';
+const deathsMetric = 'timbala_gossip_deaths_total';
+
+const percent = (share: number): string => `${Math.round(100 * share)} %`;
+
+/** Returns a function that tells how many cores the members and this process have used since. */
+function watchCores({ fleet }: Stage): () => { members: number; text: string } {
+  const membersSeconds = (): number => fleet.members.reduce((sum, node) => sum + node.process.cpuSeconds(), 0);
+  const [startedMs, membersBefore, ownBefore] = [performance.now(), membersSeconds(), process.cpuUsage()];
+  return () => {
+    const seconds = (performance.now() - startedMs) / secondMs;
+    const { user, system } = process.cpuUsage(ownBefore);
+    const [members, own] = [(membersSeconds() - membersBefore) / seconds, (user + system) / 1e6 / seconds];
+    return { members, text: `the members used ${members.toFixed(2)} cores, the test ${own.toFixed(2)}` };
+  };
+}
+
+async function offer(stage: Stage, surge: Surge, offered: Offer): Promise<Outcome> {
+  const { fleet, journal } = stage;
+  const [hintsBefore, deathsBefore] = [await fleet.total(hintsMetric), await fleet.total(deathsMetric)];
+  const cores = watchCores(stage);
+  fleet.isOverloaded = true;
+  const outcome = await surge.offer(fleet.members, offered);
+  fleet.isOverloaded = false;
+  const { sentPerSecond, storedPerSecond, refusedCount, failures } = outcome;
+  journal.note(
+    `${offered.connectionsCount} connections sent ${Math.round(sentPerSecond * samplesPerWrite)} samples/s, and ` +
+      `${Math.round(storedPerSecond * samplesPerWrite)} were stored; ${refusedCount} writes refused, ${failures.length} failed, ` +
+      `${(await fleet.total(hintsMetric)) - hintsBefore} hints; ${cores().text}`,
+  );
+  if (failures.length > (failedShareMax * storedPerSecond * offered.durationMs) / secondMs)
+    journal.violated(`${failures.length} writes were not refused at the door, but failed: ${failures[0]}`);
+  if ((await fleet.total(deathsMetric)) > deathsBefore) journal.violated('gossip took a member for dead');
+  return outcome;
+}
+
+export interface OverloadPlan {
+  readonly kind: SeriesKind;
+  /** How long each number of connections is tried in the search for the capacity. */
+  readonly probeMs: number;
+  /** One overload for each. */
+  readonly connectionsCounts: readonly number[];
+  readonly durationMs: number;
+}
+
+/** Finds the highest rate that the members store without a refusal, and then offers three times as much. */
+export function overloaded({ kind, probeMs, connectionsCounts, durationMs }: OverloadPlan): Fault {
+  return {
+    name: `capacity for ${kind} series`,
+    afterMs: 0,
+    async happen(stage) {
+      const { fleet, journal } = stage;
+      const surge = new Surge(kind);
+      stage.lastChecks.push(() => surge.verify(fleet.members, journal));
+      let capacity = 0;
+      for (const connectionsCount of probedConnections) {
+        const probe = await offer(stage, surge, { connectionsCount, durationMs: probeMs, writesPerSecond: Infinity });
+        if (probe.refusedCount === 0) capacity = Math.max(capacity, probe.storedPerSecond);
+      }
+      if (capacity === 0) throw new Error('the members sustained no rate without refusals');
+      for (const connectionsCount of connectionsCounts) {
+        journal.begin(`overload: ${kind} series, ${connectionsCount} connections`);
+        const writesPerSecond = offerMargin * overloadFactor * capacity;
+        const outcome = await offer(stage, surge, { connectionsCount, durationMs, writesPerSecond });
+        const [sent, stored] = [outcome.sentPerSecond / capacity, outcome.storedPerSecond / capacity];
+        journal.note(`of their capacity, the members were sent ${percent(sent)}, and stored ${percent(stored)}`);
+        if (stored < storedShareMin) journal.violated(`less than ${percent(storedShareMin)} was stored`);
+        // So few connections are held back by waiting for their answers.
+        if (sent < overloadFactor && connectionsCount > Math.max(...probedConnections))
+          journal.violated(`less than ${percent(overloadFactor)} was sent: the members were slow to refuse`);
+      }
+    },
+  };
+}
+
+const ordinaryName = 'ordinary load';
+
+/** What is normal: the load of the course takes less than a core, and causes no hints. */
+export const ordinary: Fault = {
+  name: ordinaryName,
+  afterMs: 0,
+  async happen(stage) {
+    const { fleet, journal } = stage;
+    const hintsBefore = await fleet.total(hintsMetric);
+    const cores = watchCores(stage);
+    await sleep(watchMs);
+    const { members, text } = cores();
+    journal.note(text);
+    if (members >= ordinaryCoresMax) journal.violated('the ordinary load takes a whole core');
+    if ((await fleet.total(hintsMetric)) > hintsBefore) journal.violated('the ordinary load causes hints');
+  },
+};
+
+/** The end of the minute after an overload must be like the phase `ordinary`. */
+export const recovered: Fault = {
+  name: 'recovery',
+  afterMs: 0,
+  async happen(stage) {
+    const { fleet, journal } = stage;
+    const name = 'back to normal';
+    await sleep(minuteMs - watchMs);
+    journal.begin(name);
+    await ordinary.happen(stage);
+    await fleet.whole('members', 0);
+    for (const what of ['writes', 'queries'] as const) {
+      const [beforeMs, nowMs] = [journal.medianMs(ordinaryName, what), journal.medianMs(name, what)];
+      // A phase without any has no median, which fails too.
+      if (!(nowMs <= slowdownMax * beforeMs))
+        journal.violated(`${what} take ${nowMs.toFixed(1)} ms, and took ${beforeMs.toFixed(1)} before the overload`);
+    }
+  },
+};
