@@ -64,6 +64,23 @@ suite('work that is no longer needed', () => {
     assert.ok(hasCode(await asked, 'PEER_TIMEOUT'));
   });
 
+  test('is not begun: a slow owner drops its backlog of writes when their time is over', async () => {
+    const { world, a, b } = await pair();
+    const disk = Promise.withResolvers<PeerFrame>();
+    let begunCount = 0;
+    b.peers.onRequest = () => {
+      begunCount++;
+      return disk.promise;
+    };
+    const frame: PeerFrame = { kind: 'write', body: text('w') };
+    const asked = Array.from({ length: 500 }, () => a.peers.request('b', frame, secondMs).catch((error) => error));
+    await settled(world, Promise.all(asked));
+    await pass(world, 100);
+    disk.resolve(frame);
+    await pass(world, 100);
+    assert.equal(begunCount, 64);
+  });
+
   test('ends with the connection', async () => {
     const { world, a, inHand } = await slowPair();
     const asked = a.peers.request('b', { kind: 'read', body: text('?') }, 60 * secondMs).catch((error) => error);

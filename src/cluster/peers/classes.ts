@@ -51,7 +51,9 @@ export const classLimits: Readonly<Record<ConnectionClass, ClassLimits>> = {
     queuedBytesMax: 32 * mib,
     answersBytesMax: 1 * mib,
     requestsMax: 4_096,
-    workMax: 4_096,
+    // Quorums do not wait for the slowest owner, so nothing slows its writes down. Its backlog must stay here, where late requests are
+    // dropped. In the ingester it would delay the node's own scrapes and rules by minutes.
+    workMax: 64,
     // Shorter than the time after which a coordinator sends hints (1 s). So it learns before then that an owner is busy.
     creditWaitMsMax: 500,
   },
