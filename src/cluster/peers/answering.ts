@@ -97,8 +97,8 @@ export class Answering {
   readonly #inHand = new Map<number, Work>();
   /** Requests that have not begun, because too many are in progress, or too many answers wait for credit. */
   readonly #waiting: { readonly work: Work; readonly frame: ReceivedFrame }[] = [];
-  /** Number of requests that the handler is working on. */
-  #workingCount = 0;
+  /** Requests that the handler is working on, and that count against the limit. */
+  readonly #working = new Set<Work>();
   #isEnded = false;
 
   constructor(options: AnsweringOptions) {
@@ -143,7 +143,10 @@ export class Answering {
   /** Begins waiting requests as far as the limits allow. Must be called whenever answers have left the outbox. */
   begin(): void {
     const { outbox, limits, counters } = this.#options.traffic;
-    while (!this.#isEnded && this.#workingCount < limits.workMax && outbox.queuedBytes < limits.answersBytesMax) {
+    if (limits.ignoresLateWork && this.#working.size >= limits.workMax) {
+      for (const work of this.#working) if (work.isLate) this.#working.delete(work);
+    }
+    while (!this.#isEnded && this.#working.size < limits.workMax && outbox.queuedBytes < limits.answersBytesMax) {
       const next = this.#waiting.shift();
       if (!next) return;
       const { work, frame } = next;
@@ -182,7 +185,7 @@ export class Answering {
   }
 
   async #answer(work: Work, request: ReceivedFrame): Promise<void> {
-    this.#workingCount++;
+    this.#working.add(work);
     try {
       const frame = await this.#options.onRequest(request, work);
       if (this.#isEnded) return;
@@ -194,7 +197,7 @@ export class Answering {
     }
     // The handler has finished with the samples, so their memory is freed at once.
     if (request.samples) discard(request.samples.bytes);
-    this.#workingCount--;
+    this.#working.delete(work);
     this.begin();
   }
 

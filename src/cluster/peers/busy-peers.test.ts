@@ -81,6 +81,16 @@ suite('work that is no longer needed', () => {
     assert.equal(begunCount, 64);
   });
 
+  test('keeps no later write waiting, if storage holds it back', async () => {
+    const { world, a, b } = await pair();
+    const frame: PeerFrame = { kind: 'write', body: text('w') };
+    b.peers.onRequest = () => new Promise(() => {});
+    await settled(world, Promise.allSettled(Array.from({ length: 100 }, () => a.peers.request('b', frame, secondMs))));
+    await pass(world, 100);
+    b.peers.onRequest = async () => frame;
+    assert.equal((await settled(world, a.peers.request('b', frame, secondMs))).kind, 'write');
+  });
+
   test('ends with the connection', async () => {
     const { world, a, inHand } = await slowPair();
     const asked = a.peers.request('b', { kind: 'read', body: text('?') }, 60 * secondMs).catch((error) => error);

@@ -33,6 +33,8 @@ export interface ClassLimits {
   readonly requestsMax: number;
   /** How many of these the node works on at a time; the others wait. */
   readonly workMax: number;
+  /** Requests that are past their deadline do not count against `workMax`. */
+  readonly ignoresLateWork?: true;
   /** A request that waits this long for the credit of a responding peer fails with PEER_BUSY. */
   readonly creditWaitMsMax: number | undefined;
 }
@@ -54,6 +56,8 @@ export const classLimits: Readonly<Record<ConnectionClass, ClassLimits>> = {
     // Quorums do not wait for the slowest owner, so nothing slows its writes down. Its backlog must stay here, where late requests are
     // dropped. In the ingester it would delay the node's own scrapes and rules by minutes.
     workMax: 64,
+    // A write into a deleted range waits for a whole flush. Its retries must not take the places of all other writes.
+    ignoresLateWork: true,
     // Shorter than the time after which a coordinator sends hints (1 s). So it learns before then that an owner is busy.
     creditWaitMsMax: 500,
   },
