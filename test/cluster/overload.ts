@@ -12,8 +12,9 @@ const offerMargin = 1.05;
 const storedShareMin = 0.7;
 /** Of the writes that were let in. */
 const failedShareMax = 0.01;
-/** The first also warms the members up. */
-const probedConnections = [8, 16, 32, 64];
+const probedConnections = [16, 64, 128, 256];
+/** Members become faster while their code is compiled. So a probe is repeated until it gains less than this. */
+const probeGainMin = 1.2;
 const watchMs = 15 * secondMs;
 const ordinaryCoresMax = 1;
 /** How many times as long as before the median write or query may take in a cluster that has recovered. */
@@ -55,16 +56,29 @@ async function offer(stage: Stage, surge: Surge, offered: Offer): Promise<Outcom
   return outcome;
 }
 
+/** The most writes a second that the members have stored for `durationMs` without a refusal. */
+async function findCapacity(stage: Stage, surge: Surge, durationMs: number): Promise<number> {
+  let best = 0;
+  for (const connectionsCount of probedConnections) {
+    for (let before = -1; best > probeGainMin * before;) {
+      before = best;
+      const outcome = await offer(stage, surge, { connectionsCount, durationMs, writesPerSecond: Infinity });
+      if (outcome.refusedCount === 0) best = Math.max(best, outcome.storedPerSecond);
+    }
+  }
+  if (best === 0) throw new Error('the members sustained no rate without refusals');
+  return best;
+}
+
 export interface OverloadPlan {
   readonly kind: SeriesKind;
-  /** How long each number of connections is tried in the search for the capacity. */
   readonly probeMs: number;
   /** One overload for each. */
   readonly connectionsCounts: readonly number[];
   readonly durationMs: number;
 }
 
-/** Finds the highest rate that the members store without a refusal, and then offers three times as much. */
+/** Finds the capacity of the members, and then offers three times as much. */
 export function overloaded({ kind, probeMs, connectionsCounts, durationMs }: OverloadPlan): Fault {
   return {
     name: `capacity for ${kind} series`,
@@ -73,12 +87,7 @@ export function overloaded({ kind, probeMs, connectionsCounts, durationMs }: Ove
       const { fleet, journal } = stage;
       const surge = new Surge(kind);
       stage.lastChecks.push(() => surge.verify(fleet.members, journal));
-      let capacity = 0;
-      for (const connectionsCount of probedConnections) {
-        const probe = await offer(stage, surge, { connectionsCount, durationMs: probeMs, writesPerSecond: Infinity });
-        if (probe.refusedCount === 0) capacity = Math.max(capacity, probe.storedPerSecond);
-      }
-      if (capacity === 0) throw new Error('the members sustained no rate without refusals');
+      const capacity = await findCapacity(stage, surge, probeMs);
       for (const connectionsCount of connectionsCounts) {
         journal.begin(`overload: ${kind} series, ${connectionsCount} connections`);
         const writesPerSecond = offerMargin * overloadFactor * capacity;
