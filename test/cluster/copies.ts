@@ -1,8 +1,8 @@
 // Looks into the stores of nodes that have ended: which copies are where, and whether owners hold equal ones. This needs no
 // answer of a running node, so it shows what queries can't: a copy that is missing though another one answers for it.
 import { join } from 'node:path';
-import { mib, partitionsCount, windowMs } from '../../src/base/index.ts';
-import { allOf, ClusterState, Placement, type LocalStore } from '../../src/cluster/index.ts';
+import { mib, partitionsCount } from '../../src/base/index.ts';
+import { allOf, ClusterState, Placement, type LocalStore, windowStartOf } from '../../src/cluster/index.ts';
 import { NodeDisk, SystemClock, SystemRandom } from '../../src/node/index.ts';
 import type { Log } from '../../src/ports/index.ts';
 import { openReplicaStorage } from '../fixtures/distributed/replica-storage.ts';
@@ -31,12 +31,11 @@ export interface Copies {
 
 async function holdingsOf(store: LocalStore, endMs: number): Promise<Holdings> {
   const holdings = new Map<number, Map<number, { samplesCount: number; sum: bigint }>>();
-  for (const partition of await store.heldPartitions()) {
-    const [digests = []] = await store.digests(allOf([partition]));
-    const ended = digests.filter(
-      ({ windowStartMs, samplesCount }) => windowStartMs + windowMs <= endMs && samplesCount > 0,
-    );
-    if (ended.length > 0) holdings.set(partition, new Map(ended.map((digest) => [digest.windowStartMs, digest])));
+  const extent = { ...allOf(await store.heldPartitions()), endMs: windowStartOf(endMs) };
+  for (const [at, digests] of (await store.digests(extent)).entries()) {
+    const ended = digests.filter(({ samplesCount }) => samplesCount > 0);
+    if (ended.length > 0)
+      holdings.set(extent.partitions[at] as number, new Map(ended.map((digest) => [digest.windowStartMs, digest])));
   }
   return holdings;
 }

@@ -200,7 +200,13 @@ export const courses: Readonly<Record<string, Course>> = {
       slowed(3, 20 * secondMs),
       ordinary,
       zoneLost('b', 15 * secondMs),
-      overloaded({ kind: 'known', probeMs: 10 * secondMs, connectionsCounts: [1_024], durationMs: 2 * minuteMs }),
+      overloaded({
+        kind: 'known',
+        probedConnections: [64, 128, 256],
+        probeMs: 10 * secondMs,
+        connectionsCount: 1_024,
+        durationMs: 2 * minuteMs,
+      }),
       recovered,
       ...indexesBelow(8).map(restartedInTurn),
       decommissioned(4, 5, 6, 7),
@@ -212,8 +218,18 @@ export const courses: Readonly<Record<string, Course>> = {
     load: wideLoad,
     scrapes: true,
     alerts: true,
-    faults: (['known', 'new'] as const).map((kind) =>
-      overloaded({ kind, probeMs: 5 * secondMs, connectionsCounts: [16, 256, 1_024], durationMs: 20 * secondMs }),
+    faults: (['known', 'new'] as const).flatMap((kind) =>
+      [16, 256, 1_024].map((connectionsCount) => {
+        // Known series need many connections to keep the members busy.
+        const probedConnections = [Math.min(connectionsCount, kind === 'known' ? 64 : 16)];
+        return overloaded({
+          kind,
+          probedConnections,
+          probeMs: 5 * secondMs,
+          connectionsCount,
+          durationMs: 20 * secondMs,
+        });
+      }),
     ),
   },
   twenty: {

@@ -12,9 +12,12 @@ const offerMargin = 1.05;
 const storedShareMin = 0.7;
 /** Of the writes that were let in. */
 const failedShareMax = 0.01;
-const probedConnections = [16, 64, 128, 256];
+/** So few connections are held back by waiting for their answers, and can't send as much as they are offered. */
+const heldBackConnectionsMax = 256;
 /** Members become faster while their code is compiled. So a probe is repeated until it gains less than this. */
 const probeGainMin = 1.2;
+/** For so long after their last refusal, members keep their lines short. */
+const refusalsEndMs = 5 * secondMs;
 const watchMs = 15 * secondMs;
 const ordinaryCoresMax = 1;
 /** How many times as long as before the median write or query may take in a cluster that has recovered. */
@@ -56,8 +59,12 @@ async function offer(stage: Stage, surge: Surge, offered: Offer): Promise<Outcom
   return outcome;
 }
 
-/** The most writes a second that the members have stored for `durationMs` without a refusal. */
-async function findCapacity(stage: Stage, surge: Surge, durationMs: number): Promise<number> {
+/** The most writes a second that the members have stored during a probe without a refusal. */
+async function findCapacity(
+  stage: Stage,
+  surge: Surge,
+  { probedConnections, probeMs: durationMs }: OverloadPlan,
+): Promise<number> {
   let best = 0;
   for (const connectionsCount of probedConnections) {
     for (let before = -1; best > probeGainMin * before;) {
@@ -72,33 +79,32 @@ async function findCapacity(stage: Stage, surge: Surge, durationMs: number): Pro
 
 export interface OverloadPlan {
   readonly kind: SeriesKind;
+  readonly probedConnections: readonly number[];
   readonly probeMs: number;
-  /** One overload for each. */
-  readonly connectionsCounts: readonly number[];
+  readonly connectionsCount: number;
   readonly durationMs: number;
 }
 
-/** Finds the capacity of the members, and then offers three times as much. */
-export function overloaded({ kind, probeMs, connectionsCounts, durationMs }: OverloadPlan): Fault {
+/** Finds the capacity of the members, and then offers three times as much. Each overload has its own probes, because heads grow. */
+export function overloaded(plan: OverloadPlan): Fault {
+  const { kind, connectionsCount, durationMs } = plan;
+  const name = `${kind} series, ${connectionsCount} connections`;
   return {
-    name: `capacity for ${kind} series`,
-    afterMs: 0,
+    name: `capacity: ${name}`,
+    afterMs: refusalsEndMs,
     async happen(stage) {
       const { fleet, journal } = stage;
-      const surge = new Surge(kind);
+      const surge = new Surge(kind, `${kind}${connectionsCount}`);
       stage.lastChecks.push(() => surge.verify(fleet.members, journal));
-      const capacity = await findCapacity(stage, surge, probeMs);
-      for (const connectionsCount of connectionsCounts) {
-        journal.begin(`overload: ${kind} series, ${connectionsCount} connections`);
-        const writesPerSecond = offerMargin * overloadFactor * capacity;
-        const outcome = await offer(stage, surge, { connectionsCount, durationMs, writesPerSecond });
-        const [sent, stored] = [outcome.sentPerSecond / capacity, outcome.storedPerSecond / capacity];
-        journal.note(`of their capacity, the members were sent ${percent(sent)}, and stored ${percent(stored)}`);
-        if (stored < storedShareMin) journal.violated(`less than ${percent(storedShareMin)} was stored`);
-        // So few connections are held back by waiting for their answers.
-        if (sent < overloadFactor && connectionsCount > Math.max(...probedConnections))
-          journal.violated(`less than ${percent(overloadFactor)} was sent: the members were slow to refuse`);
-      }
+      const capacity = await findCapacity(stage, surge, plan);
+      journal.begin(`overload: ${name}`);
+      const writesPerSecond = offerMargin * overloadFactor * capacity;
+      const outcome = await offer(stage, surge, { connectionsCount, durationMs, writesPerSecond });
+      const [sent, stored] = [outcome.sentPerSecond / capacity, outcome.storedPerSecond / capacity];
+      journal.note(`of their capacity, the members were sent ${percent(sent)}, and stored ${percent(stored)}`);
+      if (stored < storedShareMin) journal.violated(`less than ${percent(storedShareMin)} was stored`);
+      if (sent < overloadFactor && connectionsCount > heldBackConnectionsMax)
+        journal.violated(`less than ${percent(overloadFactor)} was sent: the members were slow to refuse`);
     },
   };
 }
@@ -128,7 +134,7 @@ export const recovered: Fault = {
   async happen(stage) {
     const { fleet, journal } = stage;
     const name = 'back to normal';
-    await sleep(minuteMs - watchMs);
+    await sleep(minuteMs - refusalsEndMs - watchMs);
     journal.begin(name);
     await ordinary.happen(stage);
     await fleet.whole('members', 0);

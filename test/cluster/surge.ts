@@ -72,12 +72,15 @@ function bodyOf(metric: string, timestampMs: number, value: number): Buffer {
 
 export class Surge {
   readonly #kind: SeriesKind;
+  readonly #prefix: string;
   readonly #startMs = Date.now();
   /** Requests are numbered from 1. A number is also the value of the samples, and their milliseconds since the start. */
   readonly #acknowledged: { readonly metric: string; readonly number: number }[] = [];
   #sentCount = 0;
 
-  constructor(kind: SeriesKind) {
+  /** The names of its metrics begin with `prefix`. */
+  constructor(kind: SeriesKind, prefix: string) {
+    this.#prefix = prefix;
     this.#kind = kind;
   }
 
@@ -105,7 +108,7 @@ export class Surge {
         if (Math.max(dueMs, elapsedMs()) >= durationMs) return connection.close();
         if (dueMs > elapsedMs()) await sleep(dueMs - elapsedMs());
         const number = ++this.#sentCount;
-        const metric = `${this.#kind}_${this.#kind === 'new' ? number : index}`;
+        const metric = `${this.#prefix}_${this.#kind === 'new' ? number : index}`;
         sentCount++;
         const answer = await this.#send(connection, metric, number);
         if (answer === 'stored') storedCount += Number(elapsedMs() <= durationMs);
@@ -124,17 +127,24 @@ export class Surge {
     return { sentPerSecond: sentCount / seconds, storedPerSecond: storedCount / seconds, refusedCount, failures };
   }
 
-  /** Asks the nodes in turn for the batches that have acknowledged samples. */
+  /** Asks the nodes in turn for the acknowledged samples. Of the millions of new series, it asks for 30 of each write. */
   async verify(nodes: readonly FleetNode[], journal: Journal): Promise<void> {
-    const batches = [...Map.groupBy(this.#acknowledged, ({ metric }) => metric)];
-    for (const [index, [metric, writes]] of batches.entries()) {
+    const isNew = this.#kind === 'new';
+    const seriesCount = isNew ? 30 : samplesPerWrite;
+    const range = `[${this.#sentCount + 1}ms]`;
+    const queries = Map.groupBy(this.#acknowledged, ({ metric }) =>
+      isNew
+        ? `last_over_time({__name__=~"${this.#prefix}_.+",series=~"00[0-2]."}${range})`
+        : `sum_over_time(${metric}${range})`,
+    );
+    for (const [index, [values, writes]] of [...queries].entries()) {
       const api = new PrometheusApi(nodes[index % nodes.length]?.url ?? '');
-      const query = `scalar(sum(sum_over_time(${metric}[${this.#sentCount + 1}ms])))`;
+      const query = `scalar(sum(${values}))`;
       const { data, error, warnings } = await api.query({ query, timeMs: this.#startMs + this.#sentCount });
-      const expected = samplesPerWrite * writes.reduce((sum, { number }) => sum + number, 0);
+      const expected = seriesCount * writes.reduce((sum, { number }) => sum + number, 0);
       if (Number(data?.result[1]) !== expected)
         journal.violated(`${api.url}: ${query} is not ${expected}: ${JSON.stringify({ data, error, warnings })}`);
     }
-    journal.note(`${samplesPerWrite * this.#acknowledged.length} samples of ${this.#kind} series were looked for`);
+    journal.note(`${seriesCount * this.#acknowledged.length} samples of ${this.#kind} series were looked for`);
   }
 }
