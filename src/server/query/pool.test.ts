@@ -258,6 +258,25 @@ test('rules wait neither for a place nor for a worker that clients keep busy, an
   );
 });
 
+test('rules do not wait for a worker of their own that a long flush keeps from opening', async () => {
+  const { pool, workers, clock } = newPool(planMemory(gib, 2, true));
+  const flush = Promise.withResolvers<void>();
+  workers.whenOpened = flush.promise;
+  void pool.answer(request(), 'query');
+  await settle();
+  const evaluatedWithin = async (durationMs: number): Promise<number[]> => {
+    void pool.evaluate([{ text: '1', timeMs: 0 }]);
+    await settle();
+    await clock.advance(durationMs);
+    await settle();
+    return workers.all.map(({ rulesCount }) => rulesCount);
+  };
+  assert.deepEqual(await evaluatedWithin(3000), [1, 0]);
+  assert.deepEqual(await evaluatedWithin(1), [2, 0]);
+  flush.resolve();
+  assert.deepEqual(await evaluatedWithin(1), [2, 1]);
+});
+
 test('on a small node too, a slow rule holds up no quick one', async () => {
   const { pool, workers, clock } = newPool(planMemory(gib, 2, true));
   void pool.evaluate([{ text: 'heavy', timeMs: 0 }], 'shop');

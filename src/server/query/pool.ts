@@ -44,6 +44,7 @@ interface QueryWorker {
   readonly endReads: () => void;
   /** True when the worker serves calls. */
   isOpen: boolean;
+  readonly spawnedMs: number;
   /** If set, no other queries go there. */
   readonly forRules: RulePace | undefined;
   /** Calls that the worker is evaluating. */
@@ -78,6 +79,8 @@ type LoggedCall = Pick<QueryCall, 'id' | 'endpoint' | 'parameterTexts'>;
 const respawnDelayMs = secondMs;
 /** A worker that is busy for this long needs help. A new one takes about as long to start. */
 const busyMsMax = 200;
+/** A worker that has not opened after this time waits for the compactor, which may be busy with a flush for minutes. */
+const openingMsMax = 2 * secondMs;
 const unneededMsMax = 5 * minuteMs;
 /** A node with less memory for all its queries can't spare a further worker for slow rules. */
 const queriesBytesForSlowRulesMin = 512 * mib;
@@ -151,6 +154,7 @@ export class QueryPool {
       peer,
       endReads,
       isOpen: false,
+      spawnedMs: this.#neededMs,
       forRules,
       activeCount: 0,
       rulesCounts: { quick: 0, slow: 0 },
@@ -312,7 +316,8 @@ export class QueryPool {
     };
     const usual = this.#leastBusy();
     if (!this.#ofRules(pace) && usual.activeCount > usual.rulesCounts[pace]) await this.#pausesSoon(usual);
-    const worker = this.#bestForRules(pace);
+    const best = this.#bestForRules(pace);
+    const worker = best.isOpen || !best.forRules ? best : await this.#firstToRespond(best);
     const logged = { id: call.id, endpoint: 'rules', parameterTexts: queries.map(({ text }) => text) } as const;
     worker.rulesCounts[pace]++;
     try {
@@ -320,6 +325,18 @@ export class QueryPool {
     } finally {
       worker.rulesCounts[pace]--;
     }
+  }
+
+  /** A worker that is starting, or else one of those for clients, if the start takes too long. */
+  async #firstToRespond(starting: QueryWorker): Promise<QueryWorker> {
+    const { clock } = this.#options;
+    const opened = whenResponding(starting);
+    const inTime = await waitAtMost(
+      clock,
+      Math.max(0, starting.spawnedMs + openingMsMax - clock.monotonicMs()),
+      opened,
+    );
+    return inTime ?? Promise.race([opened, whenResponding(this.#leastBusy())]);
   }
 
   #ofRules(pace: RulePace): QueryWorker | undefined {
@@ -450,6 +467,12 @@ export class QueryPool {
     this.#isClosed = true;
     await Promise.all([...this.#workers].map(({ handle }) => handle.terminate()));
   }
+}
+
+/** Also resolves if the worker has ended. The next call then fails with the reason. */
+async function whenResponding(worker: QueryWorker): Promise<QueryWorker> {
+  await worker.peer.call('opened', undefined).catch(reportIfBug);
+  return worker;
 }
 
 /**
