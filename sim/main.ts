@@ -10,7 +10,7 @@
 //   npm run sim -- membership [SIZE…] gossip: how fast a death is found, and what it costs, by the size of the cluster
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
-import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
+import { isMainThread, parentPort, Worker } from 'node:worker_threads';
 import { changedUnderFaults } from './cluster/document-cases.ts';
 import { mutants } from './cluster/mutants.ts';
 import { addUp, catchMutant, runScenario, type Totals } from './cluster/run.ts';
@@ -58,9 +58,11 @@ async function runSeeds(first: number, count: number, options: ScenarioOptions =
     (_, chunk) => first + chunk * chunkSeeds,
   ).reverse();
   const work = async (): Promise<void> => {
+    // A thread keeps its compiled code from chunk to chunk, and nearly all that a seed allocates dies young.
+    await using worker = new Worker(new URL(import.meta.url), { resourceLimits: { maxYoungGenerationSizeMb: 192 } });
     for (let start = starts.pop(); start !== undefined; start = starts.pop()) {
       const size = Math.min(chunkSeeds, first + count - start);
-      const worker = new Worker(new URL(import.meta.url), { workerData: [start, size, options] });
+      worker.postMessage([start, size, options]);
       const [chunk] = (await once(worker, 'message')) as [Chunk];
       for (const line of chunk.lines) print(line);
       for (const [name, total] of Object.entries(chunk.totals)) totals[name] = (totals[name] ?? 0) + total;
@@ -142,4 +144,7 @@ async function main([what = 'seeds', ...rest]: readonly string[]): Promise<boole
 }
 
 if (isMainThread) process.exitCode = (await main(process.argv.slice(2))) ? 0 : 1;
-else parentPort?.postMessage(await runChunk(...(workerData as Parameters<typeof runChunk>)));
+else
+  parentPort?.on('message', async (chunk: Parameters<typeof runChunk>) =>
+    parentPort?.postMessage(await runChunk(...chunk)),
+  );

@@ -1,12 +1,33 @@
 // A simulated cluster with more members than copies, thousands of partitions, the timing of production and members of bounded
 // capacity, and what it spends. The usual checker sees every write and every read.
+import assert from 'node:assert/strict';
 import { minuteMs, present, secondMs } from '../../src/base/index.ts';
-import { type ClusterNode, defaultClusterTiming, type MessageKind } from '../../src/cluster/index.ts';
+import {
+  type ClusterNode,
+  ClusterState,
+  defaultClusterTiming,
+  type MessageKind,
+  ownEdition,
+} from '../../src/cluster/index.ts';
 import { SimCluster } from '../cluster/cluster.ts';
 import type { DataSize } from '../cluster/data.ts';
 import { Processor } from './processor.ts';
 
 const size: DataSize = { partitionsCount: 4096, seriesCount: 4096 };
+
+const activeMember = {
+  state: 'active',
+  version: 1,
+  zone: '',
+  weight: 1000,
+  format: ownEdition,
+  alone: 0,
+  floorMs: 0,
+  lostStores: [],
+  cleared: [],
+  storedUntilMs: 0,
+  rest: new Uint8Array(0),
+} as const;
 
 /** Sums over all members. */
 export type Spent = Record<
@@ -42,21 +63,20 @@ export class WideCluster {
     });
   }
 
-  /** Resolves when the members have formed a cluster and have come to rest. */
+  /** Starts a cluster at rest. Its members know each other already, because a hundred joins would take minutes to simulate. */
   static async form(membersCount: number): Promise<WideCluster> {
     const wide = new WideCluster(membersCount);
     const { cluster } = wide;
     const names = Array.from({ length: membersCount }, (_, index) => `n${String(index).padStart(3, '0')}`);
-    for (const name of names) cluster.add(name, names.slice(0, 3));
-    const isAtRest = (): boolean =>
-      cluster.actives.length === membersCount &&
-      cluster.actives.every(({ state }) => state.self?.alone === 0) &&
-      cluster.unhealed() === undefined;
-    while (!isAtRest()) {
-      if (cluster.world.nowMs > 3 * minuteMs) throw new Error(`no rest: ${cluster.unhealed()}`);
-      await wide.pass(secondMs);
-    }
+    for (const name of names) cluster.add(name, names, 1);
+    const machines = [...cluster.machines.values()];
+    const formed = machines.reduce(
+      (some, { name, disk }) => some.with({ ...activeMember, name, address: name, store: disk.storeId }),
+      ClusterState.empty('wide'),
+    );
+    for (const { disk } of machines) disk.states.set('record', formed.encode());
     await wide.pass(10 * secondMs);
+    assert.equal(cluster.unhealed(), undefined);
     return wide;
   }
 
