@@ -1,7 +1,7 @@
 // The content of a simulated machine's disk. It survives crashes, but not wipes.
 import { cellKey, type StateName, windowStartOf } from '../../src/cluster/index.ts';
 import type { SampleOrigin } from '../../src/model/index.ts';
-import { keyOf, partitionOf, type Sample } from './data.ts';
+import { keyOf, partitionOf, partitionsCount, type Sample } from './data.ts';
 
 export interface DiskBugs {
   readonly prefersLastArrived?: boolean;
@@ -66,15 +66,15 @@ export class ModelDisk {
   damagesPieces = false;
   /** How long it takes to load each durable state. */
   loadMs = 0;
-  readonly #partitionsCount: number | undefined;
+  readonly partitionsCount: number;
 
-  constructor(storeId: string, partitionsCount?: number) {
+  constructor(storeId: string, count = partitionsCount) {
     this.storeId = storeId;
-    this.#partitionsCount = partitionsCount;
+    this.partitionsCount = count;
   }
 
   partitionOf(series: number): number {
-    return partitionOf(series, this.#partitionsCount);
+    return partitionOf(series, this.partitionsCount);
   }
 
   /** A record of the WAL has become durable. */
@@ -108,7 +108,7 @@ export class ModelDisk {
 
   /** A copy like a snapshot of the file system. */
   copy(): ModelDisk {
-    const copy = new ModelDisk(this.storeId, this.#partitionsCount);
+    const copy = new ModelDisk(this.storeId, this.partitionsCount);
     copy.position = this.position;
     copy.flushedPosition = this.flushedPosition;
     for (const key of this.head) copy.head.add(key);

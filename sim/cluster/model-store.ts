@@ -62,6 +62,8 @@ export interface StoreBugs extends DiskBugs, PieceBugs, HorizonBugs {
 
 /** So few that most reads take several frames. */
 const samplesPerFrame = 30;
+/** Of a scan of all partitions. */
+const chunksCount = 8;
 
 const encodeMatchers = (series: readonly number[]): Uint8Array => Uint8Array.from(series);
 
@@ -428,10 +430,12 @@ export class ModelStore implements LocalStore {
   }
 
   async *scan(extent: Extent): AsyncGenerator<SamplesPayload> {
-    // Each partition is read at another moment, like the chunks of the real store.
-    for (const partition of extent.partitions) {
+    // Like the real store, it reads each chunk of partitions at another moment, and they share payloads.
+    const chunkSize = Math.ceil(this.disk.partitionsCount / chunksCount);
+    for (let first = 0; first < extent.partitions.length; first += chunkSize) {
       await this.#after(this.#delayMs(), () => undefined);
-      const samples = this.#synced(partition, extent);
+      const chunk = [...extent.partitions.subarray(first, first + chunkSize)];
+      const samples = chunk.flatMap((partition) => this.#synced(partition, extent));
       for (let at = 0; at < samples.length; at += 20) yield this.#payload(samples.slice(at, at + 20));
     }
   }
