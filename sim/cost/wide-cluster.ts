@@ -7,27 +7,13 @@ import {
   ClusterState,
   defaultClusterTiming,
   type MessageKind,
-  ownEdition,
+  ownEntry,
 } from '../../src/cluster/index.ts';
 import { SimCluster } from '../cluster/cluster.ts';
 import type { DataSize } from '../cluster/data.ts';
 import { Processor } from './processor.ts';
 
 const size: DataSize = { partitionsCount: 4096, seriesCount: 4096 };
-
-const activeMember = {
-  state: 'active',
-  version: 1,
-  zone: '',
-  weight: 1000,
-  format: ownEdition,
-  alone: 0,
-  floorMs: 0,
-  lostStores: [],
-  cleared: [],
-  storedUntilMs: 0,
-  rest: new Uint8Array(0),
-} as const;
 
 /** Sums over all members. */
 export type Spent = Record<
@@ -71,7 +57,8 @@ export class WideCluster {
     for (const name of names) cluster.add(name, names, 1);
     const machines = [...cluster.machines.values()];
     const formed = machines.reduce(
-      (some, { name, disk }) => some.with({ ...activeMember, name, address: name, store: disk.storeId }),
+      (some, { name, disk }) =>
+        some.with({ ...ownEntry({ name, address: name, zone: '', weight: 1000 }, disk.storeId), state: 'active' }),
       ClusterState.empty('wide'),
     );
     for (const { disk } of machines) disk.states.set('record', formed.encode());

@@ -1,6 +1,6 @@
 export * from './contracts.ts';
 export { nameOfStore } from './enter.ts';
-export { type Formats, ownEdition, ownFormats } from './formats.ts';
+export { type Formats, ownFormats } from './formats.ts';
 export { decisions, type Decisions, replicasCount } from './decisions.ts';
 export {
   decodeMetadata,
@@ -17,6 +17,7 @@ export {
 } from './membership/index.ts';
 export { type ClusterCounters, ClusterNode } from './node.ts';
 export type { ClusterNodeOptions, ClusterPorts } from './options.ts';
+export { ownEntry } from './own-entry.ts';
 export {
   type ClusterEvent,
   aloneText,

@@ -73,7 +73,11 @@ export function joiningEntry(
 }
 
 /** `previous`: the entry that it replaces. The cluster keeps its right to the backups if that directory is lost. */
-function ownEntry(options: ClusterNodeOptions, store: StoreId, previous?: Member): Member {
+export function ownEntry(
+  options: Pick<ClusterNodeOptions, 'name' | 'address' | 'zone' | 'weight' | 'grownFrom'>,
+  store: StoreId,
+  previous?: Member,
+): Member {
   const { name, address, zone, weight, grownFrom = entryFields.grownFrom.of(previous) } = options;
   return {
     name,
