@@ -63,6 +63,21 @@ export const decisions = {
     return emptiedCountBefore === emptiedCount;
   },
 
+  /** Whether a round of an agreement may make a new survey. Its aggregators may be others than those whose digests were compared. */
+  maySurveyAgain(isFirstRound: boolean): boolean {
+    return isFirstRound;
+  },
+
+  /** Whether digests that were compared under one topology vouch for the aggregators under another. */
+  isAgreedUnder(comparedUnder: StateHash, topologyHash: StateHash): boolean {
+    return comparedUnder === topologyHash;
+  },
+
+  /** Whether a node still has all that it had when it was surveyed. A restart loses the samples that were not yet synced. */
+  hasKeptSamples(surveyedEpoch: number | undefined, epoch: number): boolean {
+    return surveyedEpoch === epoch;
+  },
+
   /** Whether a node marks everything that it has of a partition when the owners change. */
   remarks(before: readonly OwnerToken[], after: readonly OwnerToken[]): boolean {
     return before.length !== after.length || !before.every((owner) => after.includes(owner));

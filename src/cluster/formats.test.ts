@@ -25,6 +25,7 @@ const allFormats = {
   scraped: 1,
   generated: 1,
   changes: 1,
+  agreement: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

@@ -25,7 +25,7 @@ export type Formats = ReadonlyMap<string, number>;
  * `documents`: cluster documents, and reports of rules; `horizons`: retention by selector; `limits`: questions about active series.
  * `tenants`: series of tenants, and fragments of them; `scraping`: notes and reports about targets; `problems`: the question for a
  * member's problems; `scraped`: writes that say that a member has scraped their samples; `generated`: rules of the Prometheus Operator.
- * `changes`: marks that are told as their difference to those that the asking node knows.
+ * `changes`: marks that are told as their difference to those that the asking node knows; `agreement`: digests of selected samples.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -47,6 +47,7 @@ const additions: readonly (readonly string[])[] = [
   ['scraped'],
   ['generated'],
   ['changes'],
+  ['agreement'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

@@ -30,6 +30,7 @@ export {
 export * from './peers/index.ts';
 export { type PlacedMember, Placement } from './placement/index.ts';
 export {
+  type AgreementRound,
   planAlone,
   planEverything,
   type PlanInput,

@@ -3,6 +3,7 @@
 // `QueryControl` at every series.
 import { assert, hourMs, minuteMs, present, windowMs } from '../base/index.ts';
 import { Annotations, type ToldAnnotations } from './annotations.ts';
+import { findPushable } from './fragments/pushable.ts';
 import type { GrowthKernel } from './histograms/index.ts';
 import { buildVector } from './operators/build.ts';
 import type { BuildContext } from './operators/build-context.ts';
@@ -63,6 +64,8 @@ export interface InstantQuery {
 /** An instant query whose caller selects the series, so that several queries can share one read. No other node aggregates for it. */
 export interface PreparedQuery {
   readonly requests: readonly SelectRequest[];
+  /** The requests below aggregations that other nodes could evaluate, if the query were made by `instantQuery`. */
+  aggregated(): SelectRequest[];
   /** Takes a selection for each request. Throws as `instantQuery` does. */
   evaluate(selections: readonly Selection[], control: QueryControl): QueryValue;
 }
@@ -137,6 +140,10 @@ export class PromqlEngine {
     const { requests, indexOf } = collectSelectors(plan.root, plan.grid, this.#lookbackDeltaMs);
     return {
       requests,
+      aggregated: () =>
+        findPushable(plan.root, plan.grid, this.#lookbackDeltaMs).flatMap(
+          ({ selector }) => requests[indexOf.get(selector) ?? -1] ?? [],
+        ),
       evaluate: (selections, control) =>
         instantValue(plan, timeMs, contextOf(text, this.#newEvaluation(timed, control), { selections, indexOf })),
     };
@@ -200,9 +207,10 @@ export class PromqlEngine {
   }
 
   /** A range of several stretches. Nothing is selected yet, so it is shared if even one series would be enough work. */
-  #longRange(evaluator: QueryEvaluator, others: Others | undefined): Promise<MatrixSeries[]> {
+  async #longRange(evaluator: QueryEvaluator, others: Others | undefined): Promise<MatrixSeries[]> {
     const { grid } = evaluator.plan;
-    if (!others || grid.lastMs - grid.startMs < this.#sharedFromMs) return evaluator.matrixInStretches(grid);
+    if (!others || grid.lastMs - grid.startMs < this.#sharedFromMs || (await evaluator.hasFewReads()))
+      return evaluator.matrixInStretches(grid);
     return shareSteps(evaluator, others, (steps, annotations) => evaluator.matrixInStretches(steps, annotations));
   }
 

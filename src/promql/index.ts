@@ -1,3 +1,4 @@
+export { inBatches } from './batches.ts';
 export {
   type EngineOptions,
   type EvaluatedSteps,
@@ -33,4 +34,5 @@ export type {
   TimeRange,
 } from './queryable.ts';
 export type { MatrixSeries, QueryResult, QueryValue } from './result.ts';
+export { selectRolledUp } from './rollups/select-rolled-up.ts';
 export { type SeriesView, seriesView } from './series-view.ts';

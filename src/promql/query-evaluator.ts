@@ -1,7 +1,8 @@
 // One query while it is evaluated: selects the series that some of its steps need, and evaluates a long range stretch by stretch. Each
 // stretch has a selection of its own, which nothing refers to afterwards. So a series costs time and memory only in the stretches in which
 // it has samples. Within a stretch, series are in label order, as they would be in a selection for the whole range.
-import { present } from '../base/index.ts';
+import { mib, present } from '../base/index.ts';
+import { type Batched, inBatches } from './batches.ts';
 import { PushDown, type PushedAggregations } from './fragments/push-down.ts';
 import { stitch } from './fragments/stitch.ts';
 import { samplesPerHistogram } from './histograms/index.ts';
@@ -9,15 +10,20 @@ import { buildVector } from './operators/build.ts';
 import type { BuildContext } from './operators/build-context.ts';
 import type { Evaluation } from './operators/evaluation.ts';
 import { removeMarkedNames } from './operators/series-naming.ts';
-import type { Grid } from './plan/grid.ts';
+import { Grid } from './plan/grid.ts';
 import { type PlanNode, planType } from './plan/plan-node.ts';
 import type { Plan, TimedQuery } from './plan/planner.ts';
 import { collectSelectors, type SelectorRequests } from './plan/selectors.ts';
 import { stretchesOf } from './plan/stretches.ts';
-import { CountedControl } from './query-control.ts';
-import type { SampleSource, SelectedSeries, Selection } from './queryable.ts';
+import type { QueryControl, SampleSource, SelectedSeries, Selection } from './queryable.ts';
 import type { MatrixSeries } from './result.ts';
 import { collectGridMatrix, StretchedMatrix } from './result-collector.ts';
+
+/** The series of all stretches in one read. Their owners aggregate so many in a second or two, even without rollups. */
+const joinedSeriesMax = 1024;
+/** The samples of a series in a stretch, if it is scraped every 15 s. */
+const seriesBytesUsual = 3 * mib;
+const fewReadsCount = 4;
 
 /** The series for some steps of a query. */
 export interface SelectedSteps {
@@ -39,6 +45,7 @@ export class QueryEvaluator {
   readonly #source: SampleSource;
   readonly #pushDown: PushDown;
   readonly #options: EvaluatorOptions;
+  #weighed: { readonly steps: Grid; readonly weights: readonly number[] } | undefined;
 
   constructor(query: TimedQuery, plan: Plan, source: SampleSource, evaluation: Evaluation, options: EvaluatorOptions) {
     this.#query = query;
@@ -84,16 +91,43 @@ export class QueryEvaluator {
     return collectGridMatrix(named, steps, this.evaluation);
   }
 
-  /** The result at `steps`. Selects for one stretch at a time, and releases its memory before the next. */
+  /** Whether a sharded cluster serves all steps in a few reads. Each further thread would ask all members again. */
+  async hasFewReads(): Promise<boolean> {
+    const weights = await this.#weigh(this.plan.grid);
+    return weights.reduce((sum, weight) => sum + weight, 0) <= fewReadsCount * joinedSeriesMax;
+  }
+
+  /** For each stretch, one more than its series. Infinite unless the source is sharded: only then is a selection dear in itself. */
+  async #weigh(steps: Grid): Promise<readonly number[]> {
+    if (this.#weighed?.steps === steps) return this.#weighed.weights;
+    const { lookbackDeltaMs, control } = this.evaluation;
+    const requests = this.stretchesOf(steps).map(
+      (each) => collectSelectors(this.plan.root, each, lookbackDeltaMs).requests,
+    );
+    const counts = requests.length > 1 ? await this.#source.estimate?.(requests.flat(), control) : undefined;
+    const weights = requests.map(
+      ({ length }) => counts?.splice(0, length).reduce((sum, count) => sum + count, 1) ?? Infinity,
+    );
+    this.#weighed = { steps, weights };
+    return weights;
+  }
+
+  /** The result at `steps`. Selects for one stretch at a time, or for several with few series, and releases the memory before the next. */
   async matrixInStretches(steps: Grid, annotations = this.evaluation.annotations): Promise<MatrixSeries[]> {
     const matrix = new StretchedMatrix(steps, this.evaluation.control);
-    for (const stretch of this.stretchesOf(steps)) {
-      const control = new CountedControl(this.evaluation.control);
-      const series = await this.#stretch(stretch, { ...this.evaluation, annotations, control }).finally(() =>
-        control.giveBack(),
-      );
-      matrix.add(series);
-    }
+    const weights = await this.#weigh(steps);
+    const stretches: Batched<Grid> = {
+      items: this.stretchesOf(steps),
+      weightOf: (_, index) => weights[index] as number,
+      bytesPerWeight: seriesBytesUsual,
+      weightMax: joinedSeriesMax,
+    };
+    const evaluate = (batch: readonly Grid[], control: QueryControl): Promise<MatrixSeries[]> => {
+      const [first, last] = [batch[0] as Grid, batch.at(-1) as Grid];
+      const joined = first === last ? first : new Grid(first.startMs, last.lastMs, steps.stepMs);
+      return this.#stretch(joined, { ...this.evaluation, annotations, control });
+    };
+    for await (const series of inBatches(stretches, this.evaluation.control, evaluate)) matrix.add(series);
     return matrix.join();
   }
 
@@ -111,11 +145,12 @@ export function contextOf(
   pushed: PushedAggregations = new Map(),
 ): BuildContext {
   let seriesCount = 0;
-  for (const { seriesLoadedCount } of pushed.values()) seriesCount += seriesLoadedCount;
+  for (const { answered } of pushed.values())
+    seriesCount += Math.max(...answered.map((part) => part.seriesLoadedCount));
   for (const index of indexOf.values()) seriesCount += selections[index]?.series.length ?? 0;
   evaluation.stats.seriesLoadedCount = Math.max(evaluation.stats.seriesLoadedCount, seriesCount);
   const mayHaveHistograms =
-    [...pushed.values()].some(({ hasHistograms }) => hasHistograms) ||
+    [...pushed.values()].some(({ answered }) => answered.some((part) => part.hasHistograms)) ||
     selections.some(({ series }) => series.some((each) => each.mayHaveHistograms));
   return {
     text,

@@ -95,7 +95,9 @@ export interface StepReach {
 export interface FragmentRequest {
   /** The input of `evaluateFragment` on the other node. */
   readonly encoded: Uint8Array;
-  /** The steps that are wanted now: all that `encoded` names, or those of one stretch. */
+  /** They select all series that the aggregation reads. */
+  readonly matchers: readonly Matcher[];
+  /** The steps that are wanted now: all that `encoded` names, or some of them. */
   readonly reach: StepReach;
   /** Given if only nodes that tell this format read the request. */
   readonly format?: string | undefined;
@@ -115,9 +117,11 @@ export interface Queryable {
   select(requests: readonly SelectRequest[], control: QueryControl): Promise<Selection[]>;
   /** Announces requests for several stretches, which should all read one state of the storage. Left out if all requests do so anyway. */
   expectStretches?(): void;
+  /** Roughly how many series each request selects, without asking other nodes. Undefined unless the series are sharded among nodes. */
+  estimate?(requests: readonly SelectRequest[], control: QueryControl): Promise<number[] | undefined>;
   /**
-   * Asks the nodes that hold the series to aggregate them. Undefined: not possible now, or slower. The engine then selects samples, as it
-   * does for steps that the answer lacks. Must not throw an error that reading the samples would avoid.
+   * Asks the nodes that hold the series to aggregate them. Undefined: not possible now, or slower. The engine then selects samples. It asks
+   * again for steps that the answer lacks. Must not throw an error that reading the samples would avoid.
    */
   fragments?(request: FragmentRequest, control: QueryControl): Promise<FragmentAnswer | undefined>;
   /** Label sets of matching series that may have a sample in the range, sorted. */
@@ -133,4 +137,4 @@ export interface Queryable {
 }
 
 /** What the evaluation of a query needs of a Queryable. */
-export type SampleSource = Pick<Queryable, 'select' | 'fragments'>;
+export type SampleSource = Pick<Queryable, 'select' | 'fragments' | 'estimate'>;

@@ -1,12 +1,13 @@
 // The one view of the series that every reader gets: queries, lists of series and labels, exemplars and counts. The storage has series
 // with reserved labels. The view keeps those of the reader's tenants (tenants/). It then unites the kinds of each server's series (kinds/),
 // and last the servers (pairs/). In the other order, a stale marker of one server would end the histograms of the other.
-import { defaultTenants, kindOf, type Labels, type Tenants } from '../model/index.ts';
+import { defaultTenants, kindOf, type Labels, ofTenants, type Tenants } from '../model/index.ts';
 import { FragmentCoordinator } from './fragments/coordinator.ts';
 import { type ExemplarRequest, findExemplars, type FoundExemplars } from './kinds/find-exemplars.ts';
 import {
   KindsQueryable,
   type OnLack,
+  samplesOf,
   withoutKind,
   type PlacedSeries,
   type SampleRequest,
@@ -15,7 +16,7 @@ import {
 import { KnownSelectors } from './known-selectors.ts';
 import { PairedQueryable } from './pairs/paired-queryable.ts';
 import type { ReplicaLabels } from './pairs/replica-labels.ts';
-import type { LabelRequest, Queryable, QueryControl } from './queryable.ts';
+import type { LabelRequest, Queryable, QueryControl, SelectRequest } from './queryable.ts';
 import { selectRolledUp } from './rollups/select-rolled-up.ts';
 import { seriesOfTenants } from './tenants/tenant-series.ts';
 
@@ -58,11 +59,15 @@ export function seriesView(
   // The coordinator selects only scattered series, so it needs no first selection to find out if they are pairs.
   const ofPairs = new PairedQueryable(ofEachServer, replicaLabels, { get: () => true, set: () => {} });
   const select: Queryable['select'] = (requests, control) => selectRolledUp(ofPairs, requests, control);
-  const ask = stored.fragments?.bind(stored);
+  const ofStored = <Request extends Pick<SelectRequest, 'matchers'>>(request: Request): Request =>
+    samplesOf({ ...request, matchers: ofTenants(request.matchers, tenants) });
+  const ask: Queryable['fragments'] =
+    stored.fragments && (async (request, control) => stored.fragments?.(ofStored(request), control));
   const coordinator = ask && new FragmentCoordinator({ ask, select, replicaLabels, tenants, censuses: known.censuses });
   return {
     ofEachServer,
     select: (requests, control) => selectRolledUp(united, requests, control),
+    estimate: async (requests, control) => stored.estimate?.(requests.map(ofStored), control),
     expectStretches: () => stored.expectStretches?.(),
     series: (request, control) => united.series(request, control),
     labelNames: (request, control) => united.labelNames(request, control),

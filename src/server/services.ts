@@ -166,6 +166,7 @@ export class NodeServices {
       clusterReads: config.cluster && {
         open: (selection, options) => this.joinedMember().openRead(selection, options),
         owners: (partition) => this.joinedMember().owners(partition),
+        ownShare: () => this.joinedMember().ownShare(),
         suspectOwn: () => this.joinedMember().suspectOwn(),
       },
     });

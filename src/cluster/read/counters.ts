@@ -23,6 +23,9 @@ export interface ReadCounters {
   /** Reads that must count no sample twice, and those of them that were not worthwhile. */
   shared: number;
   notShared: number;
+  /** Agreements that were begun, and rounds of aggregation that left disputed partitions to a read of samples. */
+  agreements: number;
+  disputed: number;
 }
 
 export function noReads(): ReadCounters {
@@ -41,5 +44,7 @@ export function noReads(): ReadCounters {
     refused: 0,
     shared: 0,
     notShared: 0,
+    agreements: 0,
+    disputed: 0,
   };
 }

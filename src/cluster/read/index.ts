@@ -1,3 +1,4 @@
+export type { AgreementRound } from './agreed-survey.ts';
 export type { ReadCounters } from './counters.ts';
 export { planAlone } from './plan-alone.ts';
 export type { PlanInput } from './plan-input.ts';

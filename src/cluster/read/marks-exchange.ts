@@ -46,6 +46,7 @@ interface Told {
 
 export interface HeardNode {
   readonly marks: HeardMarks;
+  readonly epoch: number;
   readonly dropsCount: number;
 }
 
@@ -67,9 +68,9 @@ export class MarksExchange {
   }
 
   own(fromMs: number, toMs: number): HeardNode {
-    const { marks, isReady, dropsCount, name } = this.#state;
+    const { marks, isReady, dropsCount, epoch, name } = this.#state;
     if (!isReady) throw new TimbalaError('PEER_REPLAYING', `${name} is replaying its WAL`);
-    return { marks: byWindow(marks.told(fromMs, toMs)), dropsCount };
+    return { marks: byWindow(marks.told(fromMs, toMs)), epoch, dropsCount };
   }
 
   /** A member's marks as it told them last; undefined if it could not confirm them. */
@@ -78,7 +79,7 @@ export class MarksExchange {
     if (told?.topologyHash !== this.#state.topology.hash || told.emptiedCount === undefined) return undefined;
     const known = layersIn(told, fromMs, toMs);
     return {
-      heard: { marks: byWindow(known), dropsCount: told.dropsCount },
+      heard: { marks: byWindow(known), epoch: told.epoch, dropsCount: told.dropsCount },
       assumed: { emptiedCount: told.emptiedCount, marks: { fromMs, toMs, epoch: told.epoch, known } },
     };
   }
@@ -135,7 +136,7 @@ export class MarksExchange {
       numbers,
       layers: latestOf([...others, ...current]),
     });
-    return { marks: byWindow(current), dropsCount };
+    return { marks: byWindow(current), epoch, dropsCount };
   }
 
   /** Uses the latest question that the member knows. */

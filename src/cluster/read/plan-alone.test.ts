@@ -102,11 +102,11 @@ test('an owner that the marks of a window list serves it, where it is the same o
 
 test('nothing is shared where no stretch is as long as a step, or few steps are in the longest', () => {
   const never = everyone({ b: marksOf([{ window: undefined, partition: 3, listed: [] }]) });
-  assert.throws(() => planned(input(never)), { code: 'READ_NOT_SHARED' });
+  assert.throws(() => planned(input(never)), { code: 'READ_NOT_ALONE' });
   const often = everyone({
     e: marksOf([2, 4, 6, 8].map((window) => ({ window, partition: 0, listed: [] }))),
   });
-  assert.throws(() => planned(input(often)), { code: 'READ_NOT_SHARED' });
+  assert.throws(() => planned(input(often)), { code: 'READ_NOT_ALONE' });
 });
 
 test('steps that reach into the window of now are not worth asking for', () => {

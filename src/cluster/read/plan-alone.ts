@@ -1,6 +1,6 @@
 // The plan of aggregations at the owners, which must count no sample twice. It finds a stretch of time in which a single owner
-// can serve each partition, and assigns each partition to one node. The dirty marks limit the stretch. The rest of the range is
-// read as samples.
+// can serve each partition, and assigns each partition to one node. The dirty marks limit the stretch. The rest of the range needs
+// an agreement (plan-agreed.ts), or is read as samples.
 import { TimbalaError } from '../../base/index.ts';
 import type { StepReach } from '../../promql/index.ts';
 import { type NodeName, type ReadSelection, windowStartOf } from '../contracts.ts';
@@ -43,10 +43,10 @@ export function mayBeServedAlone({ startMs, afterMs }: StepReach, nowMs: number)
   return startMs + afterMs < windowStartOf(nowMs);
 }
 
-/** Of all steps, where samples have to be read for the rest anyway. */
+/** Of all steps, where the rest needs further rounds anyway. */
 const stepsShareMin = 0.25;
 
-/** Narrows the selection to the stretch with the most steps. Throws READ_NOT_SHARED if none has many. */
+/** Narrows the selection to the stretch with the most steps. Throws READ_NOT_ALONE if none has many. */
 export function planAlone(
   input: PlanInput,
   selection: ReadSelection,
@@ -63,7 +63,7 @@ export function planAlone(
     }
   }
   if (!best || bestStepsCount < stepsShareMin * reach.stepsCount) {
-    throw new TimbalaError('READ_NOT_SHARED', 'few steps, if any, read only what single owners serve');
+    throw new TimbalaError('READ_NOT_ALONE', 'few steps, if any, read only what single owners serve');
   }
   const { fromMs, toMs } = best;
   return { ...planOf(best), selection: { ...selection, fromMs, toMs } };

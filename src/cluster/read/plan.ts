@@ -42,24 +42,37 @@ export function isAlone(owner: NodeName, markers: Markers, input: PlanInput): bo
   );
 }
 
+/** The owners that were heard, the best first. */
+export function rankedOwners(input: PlanInput, all: readonly NodeName[], rank = input.rank): NodeName[] {
+  const { heard, suspects } = input;
+  return all
+    .filter((name) => heard.has(name))
+    .sort((a, b) => Number(suspects.has(a)) - Number(suspects.has(b)) || rank(a) - rank(b));
+}
+
+/** The nodes with a mark that must be read beside the first of the ranked `owners`. */
+export function sourcesBeside(input: PlanInput, owners: readonly NodeName[], markers: Markers): NodeName[] {
+  const others = [...markers.keys()].filter((name) => name !== owners[0]);
+  // An owner with a mark is one of the nodes with marks: another one can be skipped only if there are at least two.
+  if (!input.maySpare || owners.length === 0 || markers.size < 2) return others;
+  const sparable = others.filter((name) => !input.unsparable.has(name));
+  // Each member is the last owner of as many partitions as any other, so all serve equal shares.
+  const spared =
+    sparable.find((name) => input.suspects.has(name)) ??
+    owners.findLast((name) => sparable.includes(name)) ??
+    sparable[0];
+  return others.filter((name) => name !== spared);
+}
+
 function chooseSources(input: PlanInput, all: readonly NodeName[], markers: Markers): SourceChoice {
   const isSuspect = (name: NodeName): boolean => input.suspects.has(name);
-  const owners = all
-    .filter((name) => input.heard.has(name))
-    .sort((a, b) => Number(isSuspect(a)) - Number(isSuspect(b)) || input.rank(a) - input.rank(b));
+  const owners = rankedOwners(input, all);
   const alone = owners.find((owner) => isAlone(owner, markers, input));
   if (alone !== undefined && !isSuspect(alone)) return { sources: [alone], isOwnerless: false };
-  const [chosen] = owners;
-  const others = [...markers.keys()].filter((name) => name !== chosen);
-  const sparable = input.maySpare ? others.filter((name) => !input.unsparable.has(name)) : [];
-  // Each member is the last owner of as many partitions as any other, so all serve equal shares.
-  const spared = sparable.find(isSuspect) ?? owners.findLast((name) => sparable.includes(name)) ?? sparable[0];
-  // An owner with a mark is one of the nodes with marks: another one can be skipped only if there are at least two.
-  const read = markers.size >= 2 ? others.filter((name) => name !== spared) : others;
-  const several = chosen === undefined ? others : [chosen, ...read];
+  const several = [...owners.slice(0, 1), ...sourcesBeside(input, owners, markers)];
   return {
     sources: alone !== undefined && several.some(isSuspect) ? [alone] : several,
-    isOwnerless: chosen === undefined,
+    isOwnerless: owners.length === 0,
   };
 }
 
@@ -69,7 +82,7 @@ export class PlanMemory extends Assignments {
   }
 }
 
-export function planRead(input: PlanInput, memory: PlanMemory = new PlanMemory()): ReadPlan {
+export function planRead(input: PlanInput, memory: Assignments = new PlanMemory()): ReadPlan {
   const sources = new Map<NodeName, ReadSegment[]>();
   let ownerlessCount = 0;
   let last: { plan: PartitionAssignment; fromMs: number; toMs: number } | undefined;

@@ -120,11 +120,10 @@ export class ReadOfPeer implements RemoteRead {
   }
 
   #checked({ topologyHash, store, body }: Answer<ReadPiece>): ReadPiece {
-    if (
-      topologyHash === this.#asked.planned.topologyHash &&
-      store === this.#state.clusterState.member(this.#from)?.store
-    )
-      return body;
+    const { planned } = this.#asked;
+    const { clusterState, decisions } = this.#state;
+    const isAsPlanned = topologyHash === planned.topologyHash && store === clusterState.member(this.#from)?.store;
+    if (isAsPlanned && decisions.hasKeptSamples(planned.epochs.get(this.#from), body.read.epoch)) return body;
     throw new PlanStale();
   }
 

@@ -45,6 +45,7 @@ class Host implements ReadHost {
       own: segments,
       shares: this.#play.shares[Math.min(attempt, this.#play.shares.length - 1)] ?? [],
       dropsCounts: new Map(),
+      epochs: new Map(),
       topologyHash: '',
       warnings: this.#play.isComplete?.([...excluded.keys()]) ? [] : [`attempt ${attempt}`],
       counters: {} as PlannedRead['counters'],

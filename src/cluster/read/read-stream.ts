@@ -6,6 +6,7 @@ import type { Clock, Timer } from '../../ports/index.ts';
 import type { NodeName, StateHash, ReadSelection } from '../contracts.ts';
 import { replicasCount } from '../decisions.ts';
 import type { AssumedMarks } from '../messages.ts';
+import type { AgreementRound } from './agreed-survey.ts';
 import type { ReadCounters } from './counters.ts';
 import type { Share } from './shares.ts';
 import type { StragglerWatch } from './stragglers.ts';
@@ -29,6 +30,8 @@ export type ReadEvent =
       /** The earliest time that is read from one of them. Infinite if there are none. */
       readonly othersFromMs: number;
       readonly shared: readonly Share[];
+      /** In a comparison: the shares of all others. */
+      readonly compared?: readonly Share[];
       /** Of a shared survey. Plans with the same number may read `own` from the same snapshot. */
       readonly surveyNumber?: number;
     }
@@ -73,6 +76,9 @@ export interface PlannedRead {
   readonly shares: readonly Share[];
   /** Each node's count of drops when it sent its marks. */
   readonly dropsCounts: ReadonlyMap<NodeName, number>;
+  /** Each node's epoch at that time. */
+  readonly epochs: ReadonlyMap<NodeName, number>;
+  readonly round?: AgreementRound | undefined;
   /** If the plan rests on recalled marks: what each other member has to confirm before the read may end. */
   readonly assumed?: ReadonlyMap<NodeName, AssumedMarks> | undefined;
   /** As in the event `plan`. */
@@ -234,7 +240,7 @@ export class ClusterReadStream implements ReadStream {
     if (this.#failure) return;
     const abort = (this.#abort = new AbortController());
     const { signal } = abort;
-    const { selection, own, shares, surveyNumber } = planned;
+    const { selection, own, shares, surveyNumber, round } = planned;
     const others = [...new Set(shares.map(({ from }) => from))];
     const shared = shares.filter(({ isShared }) => isShared);
     // Ignores what comes with a request that follows an earlier plan.
@@ -248,6 +254,7 @@ export class ClusterReadStream implements ReadStream {
       others,
       othersFromMs,
       shared,
+      ...(round && round !== 'aggregate' && { compared: shares }),
       ...(surveyNumber && { surveyNumber }),
     });
     const watch = this.#host.watch(maySkip);

@@ -8,11 +8,13 @@ import type { StepReach } from '../../promql/index.ts';
 import { type NodeName, type ReadSelection, type Scope, windowStartOf } from '../contracts.ts';
 import { replicasCount } from '../decisions.ts';
 import type { Exchange } from '../exchange.ts';
-import { commonFormats, type ToldFormats } from '../formats.ts';
+import { formatsOf, type ToldFormats } from '../formats.ts';
 import type { AssumedMarks } from '../messages.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
 import type { Topology } from '../topology.ts';
+import { type AgreedSurvey, AgreedSurveys, type AgreementRound } from './agreed-survey.ts';
+import { AgreedPlans } from './plan-agreed.ts';
 import { AloneMemory, mayBeServedAlone, planAlone, planWholeAlone } from './plan-alone.ts';
 import { partitionsIn } from './bitmaps.ts';
 import { noReads } from './counters.ts';
@@ -56,9 +58,14 @@ export interface ReadOptions {
   readonly plan?: (input: PlanInput) => ReadPlan;
   /**
    * For aggregations, which must count no sample twice: steps that read this far. The read then covers the longest stretch that
-   * single owners serve, each partition from one node. `open` or `next` throws READ_NOT_SHARED if that is not worthwhile.
+   * single owners serve, each partition from one node. `open` or `next` throws READ_NOT_ALONE if that is not worthwhile.
    */
   readonly alone?: StepReach | undefined;
+  /**
+   * The read is this round of the agreement that `surveyOf` stands for (plan-agreed.ts). `next` throws READ_AGREEMENT_LOST if it must
+   * begin again, and READ_NOT_SHARED if a partition has no owner that answers.
+   */
+  readonly round?: AgreementRound | undefined;
   /** The format of what is wanted, if not all versions read it. `open` throws READ_FORMAT_UNKNOWN unless all members do. */
   readonly format?: string | undefined;
   /** Only these partitions are read, a bit each; undefined: all. */
@@ -69,15 +76,16 @@ export interface ReadOptions {
   readonly span?: Span | undefined;
 }
 
-type Surveyed = Survey & Pick<PlannedRead, 'surveyNumber'>;
+type Surveyed = Survey & Partial<AgreedSurvey> & Pick<PlannedRead, 'surveyNumber'>;
 
 /** Results that were derived from the marks while the owners were those of one topology. */
 class TopologyMemory {
   readonly topology: Topology;
   readonly plans = new PlanMemory();
   readonly alone = new AloneMemory();
-  /** Whether the node owns every partition, as in a cluster of three. */
-  ownsAll: boolean | undefined;
+  readonly agreed = new AgreedPlans();
+  /** The partitions that the node owns. In a cluster of three, these are all. */
+  ownedCount: number | undefined;
 
   constructor(topology: Topology) {
     this.topology = topology;
@@ -98,6 +106,7 @@ export class ClusterReader {
   readonly #stragglers: Stragglers;
   readonly #suspectUntilMs = new Map<NodeName, number>();
   readonly #sharedSurveys = new WeakMap<object, SharedSurvey>();
+  readonly #agreedSurveys: AgreedSurveys;
   #remembered: TopologyMemory | undefined;
   #hurryDueMs = Number.NEGATIVE_INFINITY;
 
@@ -117,6 +126,7 @@ export class ClusterReader {
     this.#partitionsCount = partitionsCount;
     this.#marks = new MarksExchange(state, exchange, toldFormats);
     this.#surveyor = new Surveyor(state, this.#marks, timing);
+    this.#agreedSurveys = new AgreedSurveys(state.decisions);
     this.#stragglers = new Stragglers(state.clock, timing);
     // Its constructor registers it for the questions of other nodes.
     void new ReadServer(state, exchange, timing, this.counters, {
@@ -132,12 +142,12 @@ export class ClusterReader {
   /** A read for a caller that reads this node's share from its storage itself. */
   open(selection: ReadSelection, options: ReadOptions): ReadStream {
     if (options.format !== undefined) this.#demandFormat(options.format);
-    const { deadlineMs, alone, partitions, span, plan = this.#planner(selection, alone) } = options;
+    const { deadlineMs, round, partitions, span, plan = this.#planner(selection, options) } = options;
     const planHere = (input: PlanInput): ReadPlan => (partitions ? planWithin(plan(input), partitions) : plan(input));
     const survey = this.#surveyFor(selection, options);
     const host: ReadHost = {
       clock: this.#state.clock,
-      plan: (excluded) => this.#plan(selection, () => survey(excluded), planHere),
+      plan: (excluded) => this.#plan(selection, () => survey(excluded), planHere, round),
       noteStale: (stale) => this.#noteStale(stale),
       confirm: (name, assumed) => this.#confirm(name, assumed, span),
       watch: (maySkip) => this.#stragglers.watch((name) => maySkip && this.#maySkip(name)),
@@ -175,14 +185,23 @@ export class ClusterReader {
   /** The returned function makes or finds the survey for each attempt of one read. */
   #surveyFor(
     { fromMs, toMs }: ReadSelection,
-    { surveyOf, span }: ReadOptions,
+    { surveyOf, round, span }: ReadOptions,
   ): (excluded: Excluded) => Promise<Surveyed> {
     const maySkip = (name: NodeName): boolean => this.#maySkip(name);
     let attemptsCount = 0;
-    if (!surveyOf) {
-      return async (excluded) =>
-        (attemptsCount++ === 0 && this.#surveyor.recall(fromMs, toMs)) ||
-        this.#surveyor.survey(fromMs, toMs, { excluded, maySkip, span });
+    const own = async (excluded: Excluded, isFirst: boolean): Promise<Survey> =>
+      (isFirst && this.#surveyor.recall(fromMs, toMs)) ||
+      this.#surveyor.survey(fromMs, toMs, { excluded, maySkip, span });
+    if (!surveyOf) return (excluded) => own(excluded, attemptsCount++ === 0);
+    if (round) {
+      return (excluded) => {
+        const attempt = { round, isFirst: attemptsCount++ === 0, topologyHash: this.#state.topology.hash };
+        const make = async (): Promise<AgreedSurvey> => ({
+          ...(await own(excluded, attempt.isFirst)),
+          suspects: this.#suspects(),
+        });
+        return this.#agreedSurveys.get(surveyOf, attempt, make);
+      };
     }
     const shared = this.#sharedSurveys.get(surveyOf) ?? new SharedSurvey();
     this.#sharedSurveys.set(surveyOf, shared);
@@ -253,13 +272,14 @@ export class ClusterReader {
     selection: ReadSelection,
     survey: () => Promise<Surveyed>,
     plan: (input: PlanInput) => ReadPlan,
+    round?: AgreementRound,
   ): Promise<PlannedRead> {
     const { self, name, isReady, topology, clusterState, decisions } = this.#state;
     if (!isReady || (self?.state !== 'active' && self?.state !== 'leaving')) {
       throw new TimbalaError('READ_NOT_MEMBER', `${name} is not a member of the cluster now; try another node`);
     }
     this.counters.plans++;
-    const { heard, warnings: missing, maySpare, hasSkipped, surveyNumber, assumed } = await survey();
+    const { heard, warnings: missing, maySpare, hasSkipped, surveyNumber, assumed, suspects } = await survey();
     if (assumed) this.counters.early++;
     if (hasSkipped) this.counters.slowSources++;
     this.#demandTopology(topology.hash);
@@ -273,7 +293,7 @@ export class ClusterReader {
       rank: (member) => rankOf(member, name, clusterState.actives),
       maySpare,
       counters: this.counters,
-      suspects: this.#suspects(),
+      suspects: suspects ?? this.#suspects(),
       unsparable: new Set(clusterState.members.filter(({ alone }) => alone > 0).map((member) => member.name)),
     });
     const { sources, ownerlessCount } = planned;
@@ -287,8 +307,11 @@ export class ClusterReader {
     return {
       selection: planned.selection ?? selection,
       own,
-      shares: sharesOf(sources, name, own, selection.toMs - selection.fromMs),
+      // In an agreement, no answer depends on what this node has.
+      shares: sharesOf(sources, name, round ? [] : own, selection.toMs - selection.fromMs),
       dropsCounts,
+      epochs: new Map([...heard].map(([member, { epoch }]) => [member, epoch])),
+      round,
       assumed,
       maySpare,
       surveyNumber,
@@ -311,10 +334,13 @@ export class ClusterReader {
     return new Set([...this.#suspectUntilMs.keys(), ...(current === undefined ? [] : [current])]);
   }
 
-  #planner(selection: ReadSelection, alone: StepReach | undefined): (input: PlanInput) => ReadPlan {
+  #planner(selection: ReadSelection, { alone, round, partitions }: ReadOptions): (input: PlanInput) => ReadPlan {
+    if (round === 'compare') this.counters.agreements++;
+    if (round === 'aggregate' && partitions) this.counters.disputed++;
+    if (round) return (input) => this.#planRound(round, input);
     if (!alone) return (input) => planRead(input, this.#memory.plans);
     if (!mayBeServedAlone(alone, this.#state.clock.nowMs()) || this.#ownsAll()) {
-      throw new TimbalaError('READ_NOT_SHARED', 'the steps are too new, or all is here');
+      throw new TimbalaError('READ_NOT_ALONE', 'the steps are too new, or all is here');
     }
     this.counters.shared++;
     return (input) => {
@@ -327,13 +353,30 @@ export class ClusterReader {
     };
   }
 
+  #planRound(round: AgreementRound, input: PlanInput): ReadPlan {
+    const { agreed } = this.#memory;
+    const plan = round === 'aggregate' ? agreed.aggregation(input) : agreed.comparison(input);
+    if (plan.ownerlessCount > 0)
+      throw new TimbalaError('READ_NOT_SHARED', 'some partitions have no owner that answers');
+    return plan;
+  }
+
+  /** The share of all partitions that this node owns. Undefined if it has them all, or a member does not read agreements. */
+  ownShare(): number | undefined {
+    return this.#ownsAll() || !this.#isCommon('agreement') ? undefined : this.#ownedCount() / this.#partitionsCount;
+  }
+
   #ownsAll(): boolean {
+    return this.#ownedCount() === this.#partitionsCount;
+  }
+
+  #ownedCount(): number {
     const memory = this.#memory;
     const { topology, name } = this.#state;
-    memory.ownsAll ??= !Array.from({ length: this.#partitionsCount }, (_, partition) =>
+    memory.ownedCount ??= Array.from({ length: this.#partitionsCount }, (_, partition) =>
       topology.owners(partition),
-    ).some((owners) => !owners.includes(name));
-    return memory.ownsAll;
+    ).filter((owners) => owners.includes(name)).length;
+    return memory.ownedCount;
   }
 
   /** Plans for the current owners. */
@@ -343,9 +386,13 @@ export class ClusterReader {
     return this.#remembered;
   }
 
-  #demandFormat(format: string): void {
+  #isCommon(format: string): boolean {
     const { clusterState, name } = this.#state;
-    if (commonFormats(clusterState, name, this.#toldFormats).has(format)) return;
+    return clusterState.members.every((member) => formatsOf(member, name, this.#toldFormats).has(format));
+  }
+
+  #demandFormat(format: string): void {
+    if (this.#isCommon(format)) return;
     throw new TimbalaError(
       'READ_FORMAT_UNKNOWN',
       `a member runs an earlier version, which does not read the format ${format}`,

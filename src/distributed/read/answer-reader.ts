@@ -5,21 +5,18 @@ import { mib, TimbalaError } from '../../base/index.ts';
 import type { ReadSelection } from '../../cluster/index.ts';
 import { encodeLabels, type ReadSegment } from '../../model/index.ts';
 import type { StoredShare } from '../../promql/index.ts';
-import type { ReadControl, Reader, ReadSession } from '../../storage/index.ts';
+import type { ReadControl, Reader } from '../../storage/index.ts';
 import { readCancelled } from '../store/replica-store.ts';
-import { fingerprintsOf, partitionAt } from './fingerprints.ts';
-import { entryOf, KnownSeries } from './known-series.ts';
-import { SampleFrameWriter } from './sample-frame.ts';
+import { answerDigests } from './digest-answer.ts';
+import { answerSamples } from './sample-answer.ts';
 import { SegmentRanges } from './segment-ranges.ts';
 import { SegmentSession } from './segment-session.ts';
 import { writeTextFrames } from './text-frame.ts';
-import { SparingReader } from './spared-samples.ts';
-import { decodeWanted, type Wanted, type WantedLabels } from './wanted.ts';
+import { decodeWanted, type WantedLabels } from './wanted.ts';
 
 /** Memory for the snapshots of one answer, and of all active answers. */
 const answerBytesMax = 512 * mib;
 const answersBytesMax = 1024 * mib;
-const seriesPerBreath = 64;
 
 /** Evaluates a fragment over a share (evaluateFragment of promql). Yields one frame. */
 export type FragmentEvaluator = (
@@ -40,7 +37,7 @@ export class AnswerReader {
   }
 
   /**
-   * Yields nothing if nothing is found; a fragment always yields one frame. `return()` frees everything. It first waits
+   * Yields nothing if nothing is found; a fragment and digests are always one frame. `return()` frees everything. It first waits
    * for the current frame, which fails with READ_CANCELLED after `signal`. Throws WANTED_INVALID, READ_TOO_LARGE,
    * READ_NOT_SHARED, STORE_BUSY, STORAGE_REPLAYING, PART_CORRUPT, BUCKET_UNAVAILABLE.
    */
@@ -55,7 +52,10 @@ export class AnswerReader {
     const control = new AnswerControl((count) => this.#take(count), signal);
     try {
       const shown = new SegmentSession(session, segments, this.#reader);
-      if (wanted.kind === 'samples') yield* this.#samples(session, wanted, new SegmentRanges(segments), control);
+      if (wanted.kind === 'samples')
+        yield* answerSamples(this.#reader, session, wanted, new SegmentRanges(segments), control);
+      else if (wanted.kind === 'digests')
+        yield await answerDigests(this.#reader, session, wanted.request, segments, control);
       else if (wanted.kind === 'labels') yield* writeTextFrames(await textsOf(shown, wanted.request, control));
       else yield await sharing(this.#evaluate(wanted.encoded, selection, shown, control));
     } finally {
@@ -69,52 +69,6 @@ export class AnswerReader {
       throw new TimbalaError('STORE_BUSY', `running queries already need more than ${answersBytesMax / mib} MiB`);
     }
     this.#bytes += count;
-  }
-
-  async *#samples(
-    session: ReadSession,
-    { requests, known }: Extract<Wanted, { kind: 'samples' }>,
-    ranges: SegmentRanges,
-    control: ReadControl,
-  ): AsyncGenerator<Uint8Array<ArrayBuffer>, void, undefined> {
-    const { extent } = ranges;
-    const clipped = requests.map(({ matchers, startMs, endMs }) => ({
-      matchers,
-      startMs: Math.max(startMs, extent.startMs),
-      endMs: Math.min(endMs, extent.endMs),
-    }));
-    const selections = await session.select(clipped, control);
-    const writer = new SampleFrameWriter();
-    const reader = new SparingReader();
-    const { samples, rollups } = reader;
-    let lookedAtCount = 0;
-    for (const [request, { series }] of selections.entries()) {
-      if (series.length === 0) continue;
-      const fingerprints = fingerprintsOf(this.#reader, series);
-      const knownHere = known?.[request] && new KnownSeries(known[request]);
-      for (const [i, one] of series.entries()) {
-        // Series that the other node knows produce no frames, so a long run of them must let other reads continue.
-        if (++lookedAtCount % seriesPerBreath === 0) {
-          await this.#reader.breathe();
-          control.check();
-        }
-        const within = ranges.of(partitionAt(fingerprints, i));
-        if (within.length === 0) continue;
-        reader.read(one, within, requests[request]?.spare);
-        if (samples.count === 0 || knownHere?.has(entryOf(this.#reader, fingerprints, i, samples))) continue;
-        const labelBytes = encodeLabels(one.labels);
-        for (let from = 0; from < rollups.count;) {
-          from = writer.addRollups(request, labelBytes, rollups, from);
-          if (writer.isFull) yield writer.take();
-        }
-        for (let from = 0; from < samples.count;) {
-          from = writer.add(request, labelBytes, samples, from);
-          if (writer.isFull) yield writer.take();
-        }
-      }
-    }
-    if (!writer.isEmpty) yield writer.take();
-    writer.close();
   }
 }
 

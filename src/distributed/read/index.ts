@@ -1,2 +1,6 @@
-export { ClusterSession, type ClusterSessionOptions, ReadIds } from './read-session.ts';
+export { agree, type AskedDigests, bitmapOf } from './agreement.ts';
+export { isWorthAgreeing } from './owner-aggregation.ts';
+export { ReadIds } from './query-reads.ts';
+export { ClusterSession, type ClusterSessionOptions } from './read-session.ts';
 export { readerForReplica } from './replica-reader.ts';
+export { encodeSlices, slicesOf, type ToldDigests } from './slice-digests.ts';

@@ -1,6 +1,6 @@
 // The calls of a query worker to the main thread, for reads of the whole cluster. The worker pulls one event at a time,
 // so that the main thread holds at most one frame of each node.
-import type { ReadEvent, ReadSelection, WantedOfShared } from '../../cluster/index.ts';
+import type { AgreementRound, ReadEvent, ReadSelection, WantedOfShared } from '../../cluster/index.ts';
 import type { StepReach } from '../../promql/index.ts';
 
 export interface ReadCall {
@@ -12,6 +12,7 @@ export interface ReadCall {
   readonly deadlineMs: number;
   /** As in ReadOptions. */
   readonly alone?: StepReach | undefined;
+  readonly round?: AgreementRound | undefined;
   readonly format?: string | undefined;
   readonly partitions?: Uint8Array | undefined;
   /** Reads with the same id share a survey of the marks, until `forgetSurvey`. Unique on the channel. */
@@ -33,6 +34,8 @@ export type ClusterReadHandlers = {
   readonly forgetSurvey: (argument: { readonly surveyId: number }) => void;
   /** Names of the owners of each of these partitions. Throws CLUSTER_NOT_JOINED. */
   readonly owners: (partitions: readonly number[]) => readonly (readonly string[])[];
+  /** As in ClusterReader. */
+  readonly ownShare: (argument: undefined) => number | undefined;
   /** Reports damaged samples on this node. For a while, reads then prefer other nodes that have the same samples. */
   readonly suspectOwn: (argument: undefined) => void;
 };

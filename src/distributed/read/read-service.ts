@@ -10,6 +10,7 @@ export interface ClusterReads {
   open(selection: ReadSelection, options: ReadOptions): ReadStream;
   /** As in ClusterReadHandlers. */
   owners(partition: number): readonly string[];
+  ownShare(): number | undefined;
   suspectOwn(): void;
 }
 
@@ -55,11 +56,11 @@ export class ReadService {
     // `Transferred` tells the channel which buffers to move. Callers see the plain types of ClusterReadHandlers.
     const handlers = {
       open: (call: ReadCall) => {
-        const { selection, deadlineMs, alone, format, partitions, surveyId } = call;
+        const { selection, deadlineMs, alone, round, format, partitions, surveyId } = call;
         const surveyOf = surveyId === undefined ? undefined : (surveys.get(surveyId) ?? {});
         if (surveyId !== undefined && surveyOf) surveys.set(surveyId, surveyOf);
         const span = this.#spansByCall.get(call.callId)?.begin('read the cluster');
-        const stream = this.#reads.open(selection, { deadlineMs, alone, format, partitions, surveyOf, span });
+        const stream = this.#reads.open(selection, { deadlineMs, alone, round, format, partitions, surveyOf, span });
         open.set(call.readId, { call, stream, span });
         this.#keep(call.callId, stream);
         return next(call);
@@ -68,6 +69,7 @@ export class ReadService {
       cancel: ({ readId }: { readonly readId: number }) => end(readId),
       forgetSurvey: ({ surveyId }: { readonly surveyId: number }) => void surveys.delete(surveyId),
       owners: (partitions: readonly number[]) => partitions.map((partition) => this.#reads.owners(partition)),
+      ownShare: () => this.#reads.ownShare(),
       suspectOwn: () => this.#reads.suspectOwn(),
     } satisfies Record<keyof ClusterReadHandlers, unknown>;
     void new RpcPeer(channel, handlers);

@@ -8,7 +8,8 @@ import { encodeLabels, Labels, SampleBuffer } from '../../model/index.ts';
 import { LimitedQueryControl } from '../../promql/index.ts';
 import type { Reader } from '../../storage/index.ts';
 import type { ClusterReadHandlers } from './read-protocol.ts';
-import { ClusterSession, ReadIds } from './read-session.ts';
+import { ReadIds } from './query-reads.ts';
+import { ClusterSession } from './read-session.ts';
 import { SampleFrameWriter } from './sample-frame.ts';
 
 /** Memory that each select of this node's share counts. */

@@ -28,6 +28,12 @@ export interface WantedSamples extends ReadRequest {
   readonly mayLack?: boolean;
 }
 
+/** Requests digests of the matching samples in the segments of the read (slice-digests.ts). */
+export interface WantedDigests {
+  readonly matchers: readonly Matcher[];
+  readonly sliceMs: number;
+}
+
 export type Wanted =
   | {
       readonly kind: 'samples';
@@ -39,26 +45,22 @@ export type Wanted =
       readonly known?: readonly Uint8Array[];
     }
   | { readonly kind: 'labels'; readonly request: WantedLabels }
+  | { readonly kind: 'digests'; readonly request: WantedDigests }
   /** `encoded` contains the whole encoded request. */
   | { readonly kind: 'fragment'; readonly encoded: Uint8Array };
 
-const kinds = ['samples', 'labels', 'fragment'] as const;
 /**
- * Samples with known series: the length of the JSON, the JSON, then the length and the bytes of the known series of
- * each request.
+ * By their first byte. `known`: samples with known series. It has the length of the JSON, the JSON, then the length and the bytes
+ * of the known series of each request.
  */
-const kindOfKnown = 3;
+const kinds = ['samples', 'labels', 'fragment', 'known', 'digests'] as const;
 const facets: readonly string[] = ['series', 'names', 'values'] satisfies WantedLabels['of'][];
 
 export function encodeWanted(wanted: Exclude<Wanted, { kind: 'fragment' }>): Uint8Array<ArrayBuffer> {
-  const plain =
-    wanted.kind === 'samples'
-      ? wanted.requests.map(samplesToPlain)
-      : { ...wanted.request, selectors: selectorsToPlain(wanted.request.selectors) };
-  const json = new TextEncoder().encode(JSON.stringify(plain));
+  const json = new TextEncoder().encode(JSON.stringify(plainOf(wanted)));
   const known = wanted.kind === 'samples' ? wanted.known : undefined;
   const writer = new ByteWriter(1 + json.length + (known?.reduce((sum, { length }) => sum + 8 + length, 8) ?? 0));
-  writer.u8(known ? kindOfKnown : kinds.indexOf(wanted.kind));
+  writer.u8(kinds.indexOf(known ? 'known' : wanted.kind));
   if (known) writer.u32(json.length);
   writer.bytes(json);
   for (const entries of known ?? []) {
@@ -68,15 +70,22 @@ export function encodeWanted(wanted: Exclude<Wanted, { kind: 'fragment' }>): Uin
   return writer.copy();
 }
 
+function plainOf(wanted: Exclude<Wanted, { kind: 'fragment' }>): unknown {
+  if (wanted.kind === 'samples') return wanted.requests.map(samplesToPlain);
+  if (wanted.kind === 'digests') return [selectorsToPlain([wanted.request.matchers]), wanted.request.sliceMs];
+  return { ...wanted.request, selectors: selectorsToPlain(wanted.request.selectors) };
+}
+
 /** Throws WANTED_INVALID. */
 export function decodeWanted(bytes: Uint8Array): Wanted {
-  if (bytes[0] === kindOfKnown) return decodeKnown(bytes);
   const kind = kinds[bytes[0] ?? kinds.length];
   if (kind === undefined)
     throw new TimbalaError('WANTED_INVALID', `this version does not support reads of kind ${bytes[0]}`);
+  if (kind === 'known') return decodeKnown(bytes);
   if (kind === 'fragment') return { kind, encoded: bytes };
   return readable(() => {
     const plain = parse(bytes.subarray(1));
+    if (kind === 'digests') return { kind, request: digestsFrom(plain) };
     return kind === 'samples'
       ? { kind, requests: listFrom(plain).map(samplesFrom) }
       : { kind, request: labelsFrom(plain as Readonly<Record<string, unknown>>) };
@@ -129,6 +138,12 @@ function spareFrom(plain: unknown): WantedSamples['spare'] {
   if (!field) return undefined;
   const ends = { firstEndMs: numberFrom(firstEndMs), lastEndMs: numberFrom(lastEndMs), stepMs: numberFrom(stepMs) };
   return { windows: { field, ...ends, rangeMs: numberFrom(rangeMs) }, needed: listFrom(needed).map(rangeFrom) };
+}
+
+function digestsFrom(plain: unknown): WantedDigests {
+  const [selectors, sliceMs] = listFrom(plain);
+  if (numberFrom(sliceMs) < 1) throw new RangeError('a slice has at least 1 ms');
+  return { matchers: selectorsFromPlain(selectors)[0] ?? [], sliceMs: numberFrom(sliceMs) };
 }
 
 function rangeFrom(plain: unknown): TimeRange {

@@ -33,6 +33,8 @@ export interface CoordinatorOptions {
   readonly censuses: Hints<CensusTask>;
 }
 
+type Asked = EvaluationRequest & Pick<FragmentRequest, 'matchers'>;
+
 /** The leads, and the steps for which they hold. */
 interface Choice {
   readonly leads: Leads;
@@ -47,9 +49,12 @@ export class FragmentCoordinator {
   }
 
   /** As Queryable.fragments. */
-  async fragments({ encoded, reach }: FragmentRequest, control: QueryControl): Promise<FragmentAnswer | undefined> {
+  async fragments(
+    { encoded, matchers, reach }: FragmentRequest,
+    control: QueryControl,
+  ): Promise<FragmentAnswer | undefined> {
     const { replicaLabels, tenants, censuses } = this.#options;
-    const request = { ...decodeFragmentRequest(encoded), replicaLabels: replicaLabels.furtherNames, tenants };
+    const request = { ...decodeFragmentRequest(encoded), replicaLabels: replicaLabels.furtherNames, tenants, matchers };
     const known = censuses.get(keyOf(request));
     const whole = known ? 'scattered' : await this.#aggregateAll(request, reach, control);
     if (whole !== 'scattered') return whole;
@@ -61,7 +66,7 @@ export class FragmentCoordinator {
 
   /** Enough if all series are plain floats, or all are histograms. */
   async #aggregateAll(
-    request: EvaluationRequest,
+    request: Asked,
     reach: StepReach,
     control: QueryControl,
   ): Promise<FragmentAnswer | 'scattered' | undefined> {
@@ -80,13 +85,16 @@ export class FragmentCoordinator {
     return 'scattered';
   }
 
-  #ask(request: EvaluationRequest, reach: StepReach, control: QueryControl): Promise<FragmentAnswer | undefined> {
+  #ask(request: Asked, reach: StepReach, control: QueryControl): Promise<FragmentAnswer | undefined> {
     const format = request.task === undefined ? undefined : 'census';
-    return this.#options.ask({ encoded: encodeFragmentRequest(request), reach, format }, control);
+    return this.#options.ask(
+      { encoded: encodeFragmentRequest(request), matchers: request.matchers, reach, format },
+      control,
+    );
   }
 
   async #choose(
-    request: EvaluationRequest,
+    request: Asked,
     task: CensusTask,
     reach: StepReach,
     control: QueryControl,
@@ -113,7 +121,7 @@ export class FragmentCoordinator {
   }
 
   async #aggregateLeads(
-    request: EvaluationRequest,
+    request: Asked,
     { leads, reach }: Choice,
     control: QueryControl,
   ): Promise<FragmentAnswer | undefined> {

@@ -1,5 +1,5 @@
-// Sends aggregations to the nodes that hold the series, and joins their answers. If anything is wrong with an answer, all answers for that
-// aggregation are dropped, and the engine reads samples instead.
+// Sends aggregations to the nodes that hold the series, and joins their answers. Each round of answers has some consecutive steps. If
+// anything is wrong with one answer, its round is dropped, and the engine reads samples for the steps that were asked for.
 import { AssertionFailure, present, TimbalaError } from '../../base/index.ts';
 import type { PlacedAnnotation } from '../annotations.ts';
 import { buildVector } from '../operators/build.ts';
@@ -28,15 +28,21 @@ export interface RemainingPart extends Pushable {
   readonly firstStep: number;
 }
 
-export interface PushedAggregation {
+/** Consecutive steps that other nodes have evaluated. */
+interface AnsweredPart {
   readonly firstStep: number;
   readonly stepsCount: number;
   /** The result at the steps from `firstStep` on. */
   readonly operator: VectorOperator<SourcedSeries>;
   readonly annotations: readonly PlacedAnnotation[];
-  readonly remaining: readonly RemainingPart[];
   readonly seriesLoadedCount: number;
   readonly hasHistograms: boolean;
+}
+
+export interface PushedAggregation {
+  /** At least one. */
+  readonly answered: readonly AnsweredPart[];
+  readonly remaining: readonly RemainingPart[];
 }
 
 export type PushedAggregations = ReadonlyMap<AggregationNode, PushedAggregation>;
@@ -80,7 +86,7 @@ export class PushDown {
         const whole = inPlan.get(aggregation);
         const failuresCount = this.#failuresCounts.get(aggregation) ?? 0;
         if (!whole || failuresCount === failuresMax) continue;
-        const answered = await pushOne(this.#query, whole, pushable, this.#source, evaluation);
+        const answered = await this.#askInParts(whole, pushable, evaluation);
         if (answered) pushed.set(aggregation, answered);
         this.#failuresCounts.set(aggregation, answered ? 0 : failuresCount + 1);
       }
@@ -89,6 +95,37 @@ export class PushDown {
     evaluation.control.check();
     return pushed;
   }
+
+  /** Asks again for the steps that an answer lacks. Undefined if no step was answered. */
+  async #askInParts(
+    whole: StepReach,
+    pushable: Pushable,
+    evaluation: Evaluation,
+  ): Promise<PushedAggregation | undefined> {
+    const answered: AnsweredPart[] = [];
+    const remaining: RemainingPart[] = [];
+    const open: [first: number, end: number][] = [[0, pushable.grid.stepsCount]];
+    for (const [first, end] of open) {
+      if (first === end) continue;
+      const steps = stepsOf(pushable, first, end);
+      const part = await pushOne(this.#query, whole, steps, this.#source, evaluation);
+      if (!part) {
+        remaining.push(remainingPart(steps, first));
+        continue;
+      }
+      const firstStep = first + part.firstStep;
+      answered.push({ ...part, firstStep });
+      open.push([first, firstStep], [firstStep + part.stepsCount, end]);
+    }
+    return answered.length > 0
+      ? { answered, remaining: remaining.sort((a, b) => a.firstStep - b.firstStep) }
+      : undefined;
+  }
+}
+
+function stepsOf(pushable: Pushable, first: number, end: number): Pushable {
+  const grid = pushable.grid.slice(first, end);
+  return { ...pushable, grid, reach: { ...pushable.reach, startMs: grid.startMs, stepsCount: end - first } };
 }
 
 /**
@@ -101,8 +138,8 @@ async function pushOne(
   pushable: Pushable,
   queryable: SampleSource,
   evaluation: Evaluation,
-): Promise<PushedAggregation | undefined> {
-  const { reach, aggregation } = pushable;
+): Promise<AnsweredPart | undefined> {
+  const { reach, aggregation, selector } = pushable;
   const { start, end } = aggregation.position;
   const { lookbackDeltaMs, control } = evaluation;
   const counted = new CountedControl(control);
@@ -116,7 +153,7 @@ async function pushOne(
       reach: whole,
       replicaLabels: [],
     });
-    const answer = await queryable.fragments?.({ encoded, reach }, counted);
+    const answer = await queryable.fragments?.({ encoded, matchers: selector.matchers, reach }, counted);
     return answer && unite(whole, pushable, answer, { ...evaluation, control: counted });
   } catch (error) {
     // If the query itself is wrong, reading the samples gives the right error.
@@ -131,7 +168,7 @@ function unite(
   pushable: Pushable,
   answer: FragmentAnswer,
   evaluation: Evaluation,
-): PushedAggregation | undefined {
+): AnsweredPart | undefined {
   const { aggregation, grid, reach } = pushable;
   const { first, end } = stepsWithin(reach, answer.fromMs, answer.toMs);
   if (first === end) return undefined;
@@ -149,7 +186,6 @@ function unite(
     stepsCount: end - first,
     operator,
     annotations: fragments.flatMap(({ annotations }) => annotations),
-    remaining: [remainingPart(pushable, 0, first), remainingPart(pushable, end, grid.stepsCount)].flat(),
     seriesLoadedCount: fragments.reduce((count, { seriesLoadedCount }) => count + seriesLoadedCount, 0),
     hasHistograms: fragments.some(({ histograms }) => histograms),
   };
@@ -202,11 +238,10 @@ function withoutSeries(evaluation: Evaluation): BuildContext {
 }
 
 /** Copies the nodes of the plan, because each part selects another time range. */
-function remainingPart(pushable: Pushable, first: number, end: number): RemainingPart[] {
-  if (first === end) return [];
+function remainingPart(pushable: Pushable, firstStep: number): RemainingPart {
   const aggregation = copyOf(pushable.aggregation);
   const selector = present(selectorBelow(aggregation.expression), 'the selector of a copy');
-  return [{ ...pushable, aggregation, selector, grid: pushable.grid.slice(first, end), firstStep: first }];
+  return { ...pushable, aggregation, selector, firstStep };
 }
 
 function copyOf<Node extends PlanNode>(node: Node): Node {

@@ -25,9 +25,13 @@ export function stitch(pushed: PushedAggregation, context: BuildContext): Vector
     stepsCount: part.grid.stepsCount,
     operator: evaluatePart(part, context),
   }));
-  annotations.takeOver(pushed.annotations, firstSite);
+  annotations.takeOver(
+    pushed.answered.flatMap((part) => part.annotations),
+    firstSite,
+  );
+  const parts = [...pushed.answered, ...evaluated];
   // The operator of a single part is returned as it is, because the order of its series matters at a single step.
-  return evaluated.length === 0 ? pushed.operator : new StitchedOperator([pushed, ...evaluated]);
+  return parts.length === 1 ? (parts[0] as Part).operator : new StitchedOperator(parts);
 }
 
 function evaluatePart(part: RemainingPart, context: BuildContext): VectorOperator<SourcedSeries> {

@@ -129,7 +129,7 @@ export function ofKinds(matchers: readonly Matcher[], kinds: Matcher): Matcher[]
 }
 
 /** A reader's request, for the stored series that it needs. */
-export function samplesOf(request: SelectRequest): SelectRequest {
+export function samplesOf<Request extends Pick<SelectRequest, 'matchers' | 'withStarts'>>(request: Request): Request {
   return { ...request, matchers: ofKinds(request.matchers, request.withStarts ? noExemplars : samplesOnly) };
 }
 

@@ -385,6 +385,10 @@ export class ClusterMember {
     this.#node?.suspectOwn();
   }
 
+  ownShare(): number | undefined {
+    return this.#node?.reader.ownShare();
+  }
+
   /** Resolves when the delete is on the disks of two active members. Throws CLUSTER_NOT_JOINED, DELETE_UNAVAILABLE. */
   async delete(request: DeleteRequest): Promise<void> {
     const missed = await this.#joinedNode().delete(request);

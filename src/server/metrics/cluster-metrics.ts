@@ -38,6 +38,8 @@ const writeHelps: Helps<ClusterCounters['write']> = {
 const readHelps: Helps<ClusterCounters['read']> = {
   shared: 'Reads in which this node tried to let other nodes aggregate or count their own series.',
   notShared: 'Reads in which other nodes could not aggregate, because the repair backlog was too large.',
+  agreements: 'Aggregations of recent samples for which the owners compared their copies.',
+  disputed: 'Parts of such aggregations in which copies differed, so that some series were read as samples.',
   plans: 'Plans of cluster reads. A read may need several.',
   early: 'Read plans that saved a round trip, because the repair backlog had not changed for a while.',
   plannedPartitions:

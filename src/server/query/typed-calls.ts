@@ -22,7 +22,7 @@ import type { ReadSession } from '../../storage/index.ts';
 import type { SharedQueryControl } from './memory.ts';
 import type { TypedCall } from './protocol.ts';
 import { packSamples, type TypedQuery, type TypedResult } from './typed-query.ts';
-import { reachOf, selectUnited } from './united-read.ts';
+import { leftToOwners, reachOf, selectUnited } from './united-read.ts';
 
 /** The storage as one query reads it. */
 export type Session = ReadSession | ClusterSession;
@@ -56,6 +56,8 @@ const keyOf = ({ tenants }: TypedCall, { text }: TypedQuery): string => `${Strin
 /** The queries of a call that share their reads. */
 interface Batch {
   readonly members: ReadonlyMap<TypedQuery, { readonly prepared: PreparedQuery; readonly selections: Selection[] }>;
+  /** Some queries read alone, so that other nodes can aggregate for them. */
+  readonly omitsLarge: boolean;
   readonly session: Session;
   /** Leaves it without members. */
   close(): void;
@@ -89,8 +91,9 @@ export class TypedCalls {
         usedMs += clock.monotonicMs() - startMs;
         if (usedMs > callMs || bytes > callBytes) break;
       }
-      // Each further call would read for all the rest again.
-      if (batch && call.queries.slice(results.length).some((query) => batch.members.has(query))) this.#keepApart(call);
+      // Each further call would read for all the rest again. That costs little if the large queries are left out.
+      const isRestUnited = call.queries.slice(results.length).some((query) => batch?.members.has(query));
+      if (isRestUnited && !batch?.omitsLarge) this.#keepApart(call);
       return results;
     } catch (error) {
       // It may have lacked the memory that the batch holds.
@@ -135,7 +138,10 @@ export class TypedCalls {
     };
     try {
       const view = this.#host.view(session, call);
-      for (const alike of Map.groupBy(united, ({ reach }) => reach).values()) {
+      const isSharded = session instanceof ClusterSession && (await session.isSharded());
+      const large = await leftToOwners(isSharded ? united.map(({ prepared }) => prepared) : [], view, control);
+      const small = united.filter(({ prepared }) => !large.has(prepared));
+      for (const alike of Map.groupBy(small, ({ reach }) => reach).values()) {
         const found = await selectUnited(
           alike.map(({ prepared }) => prepared),
           view,
@@ -144,7 +150,7 @@ export class TypedCalls {
         for (const { query, prepared } of alike)
           members.set(query, { prepared, selections: present(found.get(prepared), 'selections') });
       }
-      return { members, session, close };
+      return { members, omitsLarge: large.size > 0, session, close };
     } catch (error) {
       close();
       reportIfBug(error);

@@ -2,6 +2,7 @@
 // of a call read nothing that another one writes, and the call begins after earlier results are stored (rules/definitions.ts). So each gets
 // what a read of its own would give.
 import { minuteMs, present, windowMs } from '../../base/index.ts';
+import { isWorthAgreeing } from '../../distributed/read/index.ts';
 import {
   type PreparedQuery,
   type Queryable,
@@ -18,6 +19,25 @@ const endedMsMax = 10 * minuteMs;
 export function reachOf({ requests }: PreparedQuery, timeMs: number): 'recent' | 'long' | undefined {
   if (requests.some(({ endMs }) => endMs < timeMs - endedMsMax)) return undefined;
   return requests.every(({ startMs }) => startMs >= timeMs - windowMs) ? 'recent' : 'long';
+}
+
+/** The queries with an aggregation of so many series that their owners should evaluate it. */
+export async function leftToOwners(
+  queries: readonly PreparedQuery[],
+  source: Pick<Queryable, 'estimate'>,
+  control: QueryControl,
+): Promise<Set<PreparedQuery>> {
+  const asked = queries.flatMap((query) => query.aggregated().map((request) => ({ query, request })));
+  const counts =
+    asked.length > 0
+      ? await source.estimate?.(
+          asked.map(({ request }) => request),
+          control,
+        )
+      : undefined;
+  return new Set(
+    asked.filter(({ request }, i) => isWorthAgreeing(counts?.[i] ?? 0, request)).map(({ query }) => query),
+  );
 }
 
 /** The selections of each query. Equal requests are made once. */

@@ -247,7 +247,10 @@ export class OpenStore {
   }
 
   /** The digest of all samples in four words, which are valid until the next digest. */
-  digestWordsOf(fingerprint: Uint8Array, { timestampsMs, values, count }: SampleBuffer): Uint32Array {
+  digestWordsOf(
+    fingerprint: Uint8Array,
+    { timestampsMs, values, count }: Pick<SampleBuffer, 'timestampsMs' | 'values' | 'count'>,
+  ): Uint32Array {
     return this.#kernel.digestWordsOf(fingerprint, timestampsMs, values, count);
   }
 

@@ -174,6 +174,14 @@ export class ReadSession {
     return Promise.all(requests.map((request) => this.#select(view, request, control)));
   }
 
+  /** For each request, the most series that one part or generation has. No labels are read. */
+  async countSeries(requests: readonly ReadRequest[], control: ReadControl): Promise<number[]> {
+    const view = await this.#open();
+    const count = (request: ReadRequest): Promise<number> =>
+      this.#readWhole(view, request, (all) => longest(this.#findMembers(request.matchers, all, control, request)));
+    return Promise.all(requests.map(count));
+  }
+
   async #select(view: View, request: ReadRequest, control: ReadControl): Promise<{ series: MergedSeries[] }> {
     const startMs = Math.max(request.startMs, view.horizonMs);
     const range = { startMs, endMs: request.endMs };
