@@ -9,7 +9,6 @@ import { evaluateScalar } from '../operators/build-scalar.ts';
 import { Row, type SourcedSeries, type VectorOperator } from '../operators/operator.ts';
 import { type Evaluation, newEvaluation } from '../operators/evaluation.ts';
 import { KSelection } from '../operators/select-k.ts';
-import { metadataLabels } from '../operators/label-subset.ts';
 import type { Grid } from '../plan/grid.ts';
 import { planQuery } from '../plan/planner.ts';
 import { ReplicaLabels } from '../pairs/replica-labels.ts';
@@ -26,7 +25,7 @@ import { HistogramSums } from './histogram-sums.ts';
 import { JoinedPartials, type PartialSeries } from './partials.ts';
 import { findPushable, type Pushable, stepsWithin } from './pushable.ts';
 import { type Pause, type StoredShare, ShareSeries } from './share-series.ts';
-import { isFolding, sourcedInput } from './sourced-input.ts';
+import { isFolding, namesTakenFrom, severalMetrics, sourcedInput } from './sourced-input.ts';
 
 export interface FragmentOptions extends Pick<Evaluation, 'growthKernel'> {
   readonly pause?: Pause;
@@ -153,23 +152,6 @@ function locate({ query, lookbackDeltaMs, positionStart, positionEnd, reach }: E
     found.reach.afterMs === reach.afterMs;
   if (found && isSame) return found;
   throw new TimbalaError('FRAGMENT_UNKNOWN', `no such aggregation at ${positionStart} to ${positionEnd} of the query`);
-}
-
-/**
- * Returns the name, type and unit that the input has removed from the series. Without them, two series may be equal, which is an error if
- * both have a value at the same step. Only if all series have the same name, type and unit, this cannot happen.
- */
-function namesTakenFrom(stored: readonly SelectedSeries[], input: VectorOperator<SourcedSeries>): string {
-  const isPlain = input.series.every(({ labels, first }) => labels.size === first.size);
-  if (isPlain && input.series.length === stored.length) return '';
-  const taken = metadataLabels.map((name) => stored[0]?.labels.get(name));
-  const isCommon = stored.every(({ labels }) => metadataLabels.every((name, i) => labels.get(name) === taken[i]));
-  if (isCommon) return JSON.stringify(taken);
-  throw severalMetrics();
-}
-
-function severalMetrics(): TimbalaError {
-  return new TimbalaError('PARTIAL_INEXACT', 'series of several metrics may be equal without their names');
 }
 
 async function partialsOf(
