@@ -7,6 +7,7 @@ import type { Position, VectorMatching } from './parse/ast.ts';
 import type { Selection } from './queryable.ts';
 import type { ExplainedPart, ExplainedQuery, QueryStats, Unmatched } from './result.ts';
 import type { OutputSeries, Row, VectorOperator } from './operators/operator.ts';
+import type { QueryControl } from './queryable.ts';
 
 /** Enough examples to see what the series have in common. */
 const unmatchedShownMax = 5;
@@ -133,8 +134,13 @@ export class Explanation {
   }
 
   /** Notes the series without a partner, for the operator that is being built. */
-  noteMatching(left: readonly OutputSeries[], right: readonly OutputSeries[], matching: VectorMatching): void {
-    const groups = matchGroups(left, right, matching);
+  noteMatching(
+    left: readonly OutputSeries[],
+    right: readonly OutputSeries[],
+    matching: VectorMatching,
+    control: QueryControl,
+  ): void {
+    const groups = matchGroups(left, right, matching, control);
     const alone = (side: 'left' | 'right', other: 'left' | 'right', series: readonly OutputSeries[]): Labels[] =>
       groups
         .filter((group) => group[other].length === 0)

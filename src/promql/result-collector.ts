@@ -6,7 +6,9 @@ import { extendedPoints } from './operators/extended-selectors.ts';
 import { type HistogramSteps, Row, type VectorOperator } from './operators/operator.ts';
 import type { Evaluation } from './operators/evaluation.ts';
 import type { RangeSource } from './operators/range-source.ts';
+import { concatenated } from './operators/runs.ts';
 import { WindowLookup } from './operators/sample-lookup.ts';
+import { checking, WorkMeter } from './operators/work-meter.ts';
 import type { Grid } from './plan/grid.ts';
 import type { RangeSelectorNode } from './plan/plan-node.ts';
 import { windowRead } from './plan/selectors.ts';
@@ -61,7 +63,7 @@ export function collectGridMatrix(operator: VectorOperator, grid: Grid, evaluati
       result.push({ labels, ...scatteredPoints(row, grid), histograms });
     }
   }
-  return result.sort((a, b) => Labels.compare(a.labels, b.labels));
+  return result.sort(checking(evaluation.control, (a, b) => Labels.compare(a.labels, b.labels)));
 }
 
 type Pieces = [MatrixSeries, ...MatrixSeries[]];
@@ -79,6 +81,7 @@ const labelsBytes = 384;
 export class StretchedMatrix {
   readonly #grid: Grid;
   readonly #control: QueryControl;
+  readonly #work: WorkMeter;
   /** The pieces of each series, sorted by labels. */
   #series: Pieces[] = [];
   #piecesCount = 0;
@@ -86,6 +89,7 @@ export class StretchedMatrix {
   constructor(grid: Grid, control: QueryControl) {
     this.#grid = grid;
     this.#control = control;
+    this.#work = new WorkMeter(control);
   }
 
   /** `stretch` must be sorted by labels. */
@@ -94,6 +98,7 @@ export class StretchedMatrix {
     const merged: Pieces[] = [];
     let next = 0;
     for (const series of stretch) {
+      this.#work.addSeries();
       let order = orderOf(earlier[next], series);
       while (order < 0) {
         merged.push(earlier[next++] as Pieces);
@@ -113,8 +118,10 @@ export class StretchedMatrix {
   join(): MatrixSeries[] {
     const spans = new GridSpans(this.#grid);
     const joined: MatrixSeries[] = [];
-    for (let pieces = this.#series.pop(); pieces; pieces = this.#series.pop())
+    for (let pieces = this.#series.pop(); pieces; pieces = this.#series.pop()) {
+      this.#work.addSeries(this.#grid.stepsCount);
       joined.push(joinPieces(pieces, this.#grid, spans));
+    }
     this.#control.addBytes(-pieceBytes * (this.#piecesCount - joined.length));
     return joined.reverse();
   }
@@ -136,16 +143,6 @@ function joinPieces(pieces: readonly MatrixSeries[], grid: Grid, spans: GridSpan
       ? spans.timestampsMs(firstStep, endStep)
       : concatenated(filled.map((piece) => piece.timestampsMs));
   return { labels, timestampsMs, values, histograms };
-}
-
-function concatenated(arrays: readonly Float64Array[]): Float64Array {
-  const whole = new Float64Array(arrays.reduce((length, array) => length + array.length, 0));
-  let at = 0;
-  for (const array of arrays) {
-    whole.set(array, at);
-    at += array.length;
-  }
-  return whole;
 }
 
 /** One array of timestamps for each span of steps. */
@@ -213,7 +210,7 @@ export function collectRangeMatrix(
       },
     );
   }
-  return result.sort((a, b) => Labels.compare(a.labels, b.labels));
+  return result.sort(checking(evaluation.control, (a, b) => Labels.compare(a.labels, b.labels)));
 }
 
 /** Points of the result count as samples, and need their memory until the answer is sent. */

@@ -128,6 +128,11 @@ function nextAsk(random: SeededRandom, text: string): Ask {
   return (queryable) => asking.rangeQuery(range, queryable, unlimited());
 }
 
+/** The time that the steps from `first` to before `end` read. */
+function rangeOfSteps({ startMs, stepMs, beforeMs, afterMs }: FragmentRequest['reach'], first: number, end: number) {
+  return { fromMs: startMs + first * stepMs - beforeMs, toMs: startMs + (end - 1) * stepMs + afterMs };
+}
+
 /** All that is asked for, or a stretch of it. */
 function nextRange(random: SeededRandom, { reach }: FragmentRequest): { fromMs: number; toMs: number } {
   const fromMs = reach.startMs - reach.beforeMs;
@@ -186,10 +191,33 @@ test('an aggregation that other nodes refuse for two stretches in a row is not r
   let requestsCount = 0;
   const shared = new SharedQueryable(all, [all], ({ reach }) => {
     if ([2, 4, 5].includes(++requestsCount)) throw new TimbalaError('READ_NOT_SHARED', 'not now');
-    return { fromMs: reach.startMs - reach.beforeMs, toMs: reach.startMs + reach.stepMs + reach.afterMs };
+    return rangeOfSteps(reach, 0, reach.stepsCount);
   });
   assert.deepEqual(await outcome(ask, shared), await outcome(ask, all));
   assert.equal(requestsCount, 5);
+});
+
+test('the steps that an answer lacks are requested again, and read as samples only if they are refused', async () => {
+  const all = loaded(makeData(seed));
+  const stepMs = 60_000;
+  const query = {
+    text: 'count by (job) ({__name__=~".+"})',
+    startMs: dataStartMs,
+    endMs: dataStartMs + 29 * stepMs,
+    stepMs,
+  };
+  const ask: Ask = (asked) => engine.rangeQuery(query, asked, unlimited());
+  for (const refusesEnd of [false, true]) {
+    const requested: string[] = [];
+    const shared = new SharedQueryable(all, [all], ({ reach }) => {
+      const first = (reach.startMs - dataStartMs) / stepMs;
+      requested.push(`${first} to ${first + reach.stepsCount}`);
+      if (refusesEnd && first === 20) throw new TimbalaError('READ_NOT_SHARED', 'not now');
+      return reach.stepsCount === 30 ? rangeOfSteps(reach, 10, 20) : rangeOfSteps(reach, 0, reach.stepsCount);
+    });
+    assert.deepEqual(await outcome(ask, shared), await outcome(ask, all));
+    assert.deepEqual([requested, shared.hasSelected], [['0 to 30', '0 to 10', '20 to 30'], refusesEnd]);
+  }
 });
 
 test('groups of topk come in the order of their first series, though it may not be among the best', async () => {

@@ -3,23 +3,22 @@
 // instead.
 import { TimbalaError } from '../../base/index.ts';
 import { groupSeries } from '../operators/grouping.ts';
-import { Row, RowsOperator, type SourcedSeries, type VectorOperator } from '../operators/operator.ts';
+import type { SourcedSeries } from '../operators/operator.ts';
+import { forEachStep, type PackedRow, RowsOperator } from '../operators/packed-row.ts';
+import { WorkMeter } from '../operators/work-meter.ts';
 import type { AggregationNode } from '../plan/plan-node.ts';
 import { type PartialSeries, sortByFirst } from './partials.ts';
+import type { QueryControl } from '../queryable.ts';
 
 /** All candidates, group by group. The groups are in the stored order of their first series. */
-export function candidatesOf(fragments: Iterable<readonly PartialSeries[]>): VectorOperator<SourcedSeries> {
-  const all = sortByFirst([...fragments].flat());
-  const rows = all.map(({ presence, columns: [values] }) => {
-    const row = new Row(presence.length);
-    row.presence.set(presence);
-    if (values) row.values.set(values);
-    row.presentCount = presence.reduce((count, present) => count + present, 0);
-    return row;
-  });
+export function candidatesOf(
+  fragments: Iterable<readonly PartialSeries[]>,
+  control: QueryControl,
+): RowsOperator<SourcedSeries> {
+  const all = sortByFirst([...fragments].flat(), control);
   return new RowsOperator(
     all.map(({ labels, first }) => ({ labels, first, dropsName: false })),
-    rows,
+    all.map(({ runs, columns }) => ({ runs, values: columns[0] as Float64Array })),
   );
 }
 
@@ -29,21 +28,17 @@ export function candidatesOf(fragments: Iterable<readonly PartialSeries[]>): Vec
  */
 export function demandUntied(
   { operator, grouping, without }: AggregationNode,
-  candidates: VectorOperator<SourcedSeries>,
+  candidates: RowsOperator<SourcedSeries>,
   limits: Float64Array,
+  control: QueryControl,
 ): void {
   const { groups, groupOf } = groupSeries(candidates.series, grouping, without);
-  const membersOf: number[][] = groups.map(() => []);
-  for (const [index, group] of groupOf.entries()) membersOf[group]?.push(index);
+  const rowsOf: PackedRow[][] = groups.map(() => []);
+  for (const [index, row] of candidates.rows.entries()) rowsOf[groupOf[index] as number]?.push(row);
   const stepsCount = limits.length;
-  for (const members of membersOf) {
-    const rows = members.map((index) => {
-      const row = new Row(stepsCount);
-      candidates.read(index, row);
-      return row;
-    });
-    for (let step = 0; step < stepsCount; step++) {
-      const values = rows.filter(({ presence }) => presence[step] === 1).map((row) => row.values[step] as number);
+  const work = new WorkMeter(control);
+  for (const rows of rowsOf) {
+    forEachStep(rows, work, (step, values) => {
       values.sort(operator === 'topk' ? higherFirst : lowerFirst);
       const limit = Math.trunc(limits[step] as number);
       for (let rank = stepsCount === 1 ? 1 : limit; rank <= limit && rank < values.length; rank++) {
@@ -51,7 +46,7 @@ export function demandUntied(
           throw new TimbalaError('PARTIAL_INEXACT', 'of equal values the order of the series decides');
         }
       }
-    }
+    });
   }
 }
 

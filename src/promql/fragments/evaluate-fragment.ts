@@ -2,11 +2,13 @@
 // fails, the other node reads samples instead, and then finds errors of the query itself.
 import { present, TimbalaError } from '../../base/index.ts';
 import { defaultTenants } from '../../model/index.ts';
-import { Folding, partialAccumulatorOf } from '../operators/aggregation.ts';
+import { FoldAccumulator } from '../operators/accumulators.ts';
+import { Folding } from '../operators/aggregation.ts';
+import { folds } from '../operators/folds.ts';
 import { buildVector } from '../operators/build.ts';
 import type { BuildContext } from '../operators/build-context.ts';
 import { evaluateScalar } from '../operators/build-scalar.ts';
-import { Row, type SourcedSeries, type VectorOperator } from '../operators/operator.ts';
+import type { SourcedSeries, VectorOperator } from '../operators/operator.ts';
 import { type Evaluation, newEvaluation } from '../operators/evaluation.ts';
 import { KSelection } from '../operators/select-k.ts';
 import type { Grid } from '../plan/grid.ts';
@@ -98,8 +100,8 @@ async function aggregate(
   const grid = pushable.grid.slice(first, end);
   const evaluation = newEvaluation({ lookbackDeltaMs, delayedNameRemoval: false, control, growthKernel });
   const { annotations, stats } = evaluation;
-  const partials = new JoinedPartials(end - first, control);
-  const sums = new HistogramSums(end - first, control);
+  const partials = new JoinedPartials(control);
+  const sums = new HistogramSums(control);
   const namesTaken = new Set<string>();
   let firstStep = 0;
   // A node of release 0.2.0 asks for all stretches at once.
@@ -160,7 +162,7 @@ async function partialsOf(
   grid: Grid,
   context: BuildContext,
   pause: Pause,
-): Promise<PartialSeries[]> {
+): Promise<Iterable<PartialSeries>> {
   const { stepsCount } = grid;
   const { evaluation } = context;
   const { operator } = aggregation;
@@ -172,11 +174,13 @@ async function partialsOf(
     }
   };
   if (isFolding(operator)) {
-    const make = (groupsCount: number) => partialAccumulatorOf(operator, groupsCount, stepsCount);
+    const make = (groupsCount: number) =>
+      new FoldAccumulator(folds[operator], groupsCount, stepsCount, evaluation.control);
     const folding = new Folding(aggregation, input, make, stepsCount, evaluation);
     await addAll(folding);
     const { groups, accumulator } = folding.finish();
-    return groups.map(({ labels, group, firstSeries: { first } }) => ({
+    // Each state is copied only when the memory of those before it has been counted.
+    return groups.values().map(({ labels, group, firstSeries: { first } }) => ({
       labels,
       first,
       ...accumulator.partial(group),
@@ -188,10 +192,9 @@ async function partialsOf(
   await addAll(selection);
   const candidates = selection.finish();
   const inputIndexOf = new Map(input.series.map((each, index) => [each, index]));
-  return candidates.series.map((candidate, index) => {
-    const row = new Row(stepsCount);
-    candidates.read(index, row);
+  return candidates.rows.map(({ runs, values }, index) => {
+    const candidate = candidates.series[index] as SourcedSeries;
     const { first } = selection.firstInGroup(inputIndexOf.get(candidate) as number) ?? candidate;
-    return { labels: candidate.labels, first, presence: row.presence, columns: [row.values] };
+    return { labels: candidate.labels, first, runs, columns: [values] };
   });
 }

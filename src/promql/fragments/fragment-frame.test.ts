@@ -7,6 +7,7 @@ import { LimitedQueryControl } from '../query-control.ts';
 import { decodeFragment, encodeFragment, type Fragment } from './fragment-frame.ts';
 import { decodeFragmentRequest, encodeFragmentRequest } from './fragment-request.ts';
 import type { PartialSeries } from './partials.ts';
+import { gather, runsOf } from '../operators/runs.ts';
 
 const stepsCount = 5;
 const expected = { firstStep: 2, stepsCount, columnsCount: 2 };
@@ -23,12 +24,12 @@ const column = fc.oneof(
   fc.float64Array({ minLength: stepsCount, maxLength: stepsCount }),
   fc.double().map((value) => new Float64Array(stepsCount).fill(value)),
 );
-/** The fragment as the decoder returns it, with 0 at steps without a value. */
 const series: fc.Arbitrary<PartialSeries> = fc
   .record({ labels, first: labels, presence, columns: fc.tuple(column, column) }, plain)
-  .map((each) => ({
-    ...each,
-    columns: each.columns.map((values) => values.map((value, step) => (each.presence[step] === 1 ? value : 0))),
+  .map(({ presence: steps, columns, ...names }) => ({
+    ...names,
+    runs: runsOf(steps),
+    columns: columns.map((values) => gather(runsOf(steps), values)),
   }));
 const fragments: fc.Arbitrary<Fragment> = fc.record(
   {
@@ -64,8 +65,8 @@ const sample: Fragment = {
     {
       labels: Labels.of({ a: 'b' }),
       first: Labels.of({ __name__: 'm', a: 'b' }),
-      presence: Uint8Array.of(0, 1, 0, 1, 0),
-      columns: [Float64Array.of(0, 1.5, 0, -2, 0), new Float64Array(5)],
+      runs: [1, 2, 3, 4],
+      columns: [Float64Array.of(1.5, -2), new Float64Array(2)],
     },
   ],
 };

@@ -1,8 +1,9 @@
 // Encodes and decodes the answer to a fragment request (docs/formats/fragments.md): the states of the groups, annotations and counts. The
-// decoder checks every length. Before it allocates memory, it counts it against the limit of the query.
+// decoder checks every length. Before it allocates columns, it counts them against the limit of the query.
 import { ByteReader, ByteWriter, mib, TimbalaError } from '../../base/index.ts';
 import type { Labels } from '../../model/index.ts';
 import type { PlacedAnnotation } from '../annotations.ts';
+import { appendRun, forEachRun, type StepRuns, runsBytes, stepsCountOf } from '../operators/runs.ts';
 import type { QueryControl } from '../queryable.ts';
 import { corrupt, readLabels, readList, writeLabels, writeList } from './fields.ts';
 import { type HistogramColumns, layoutColumnsCount, readLayout, writeLayout } from './histogram-columns.ts';
@@ -36,7 +37,7 @@ const integerColumn = 2;
 
 /** Throws FRAGMENT_TOO_LARGE. */
 export function encodeFragment(fragment: Fragment): Uint8Array<ArrayBuffer> {
-  const valuesCount = fragment.series.reduce((sum, { columns }) => sum + columns.length * fragment.stepsCount, 0);
+  const valuesCount = fragment.series.reduce((sum, { columns }) => sum + columns.length * (columns[0]?.length ?? 0), 0);
   // Eight bytes a value, and one more as a guess for labels and gaps: growing would copy everything.
   const writer = new ByteWriter(Math.min(fragmentBytesMax, 4096 + 9 * valuesCount));
   const { histograms } = fragment;
@@ -62,19 +63,17 @@ export function encodeFragment(fragment: Fragment): Uint8Array<ArrayBuffer> {
 }
 
 /** `mayPack`: the reader knows columns of integers. */
-function writeSeries(writer: ByteWriter, { labels, first, presence, columns }: PartialSeries, mayPack: boolean): void {
+function writeSeries(writer: ByteWriter, { labels, first, runs, columns }: PartialSeries, mayPack: boolean): void {
   writeLabels(writer, labels);
   writeLabels(writer, first);
-  const spanStart = presence.indexOf(1);
-  const spanEnd = presence.lastIndexOf(1) + 1;
-  const gapsCount = spanEnd - spanStart - presentCountOf(presence);
+  const spanStart = runs[0] as number;
+  const spanEnd = runs.at(-1) as number;
+  const gapsCount = spanEnd - spanStart - stepsCountOf(runs);
   writer.uvarint(spanStart);
   writer.uvarint(spanEnd - spanStart);
   writer.uvarint(gapsCount);
-  if (gapsCount > 0) writer.bytes(bitmapOf(presence.subarray(spanStart, spanEnd)));
-  for (const column of columns) {
-    const span = column.subarray(spanStart, spanEnd);
-    const values = gapsCount === 0 ? span : span.filter((_, i) => presence[spanStart + i] === 1);
+  if (gapsCount > 0) writer.bytes(bitmapOf(runs, spanStart, spanEnd));
+  for (const values of columns) {
     const isConstant = areAllEqual(values);
     if (!isConstant && mayPack && values.every(isNatural)) {
       writer.u8(integerColumn);
@@ -88,12 +87,6 @@ function writeSeries(writer: ByteWriter, { labels, first, presence, columns }: P
 }
 
 const isNatural = (value: number): boolean => Number.isSafeInteger(value) && (value > 0 || Object.is(value, 0));
-
-function presentCountOf(presence: Uint8Array): number {
-  let count = 0;
-  for (let step = 0; step < presence.length; step++) count += presence[step] as number;
-  return count;
-}
 
 function areAllEqual(values: Float64Array): boolean {
   const first = values[0] as number;
@@ -141,64 +134,50 @@ function readAnnotation(reader: ByteReader): PlacedAnnotation {
 function readSeries(reader: ByteReader, expected: ExpectedFragment, control: QueryControl): PartialSeries {
   const { stepsCount, columnsCount } = expected;
   control.check();
-  control.addBytes(stepsCount * (1 + 8 * columnsCount));
   const labels = readLabels(reader);
   const first = readLabels(reader);
-  const steps = readPresence(reader, stepsCount);
-  const columns = Array.from({ length: columnsCount }, () => readColumn(reader, steps));
-  return { labels, first, presence: steps.presence, columns };
+  const runs = readRuns(reader, stepsCount);
+  const valuesCount = stepsCountOf(runs);
+  control.addBytes(runsBytes(runs) + 8 * columnsCount * valuesCount);
+  const columns = Array.from({ length: columnsCount }, () => readColumn(reader, valuesCount));
+  return { labels, first, runs, columns };
 }
 
 /** The steps at which a series has values: `length` steps from `start` on, except for the gaps. */
-interface PresentSteps {
-  readonly start: number;
-  readonly length: number;
-  readonly gapsCount: number;
-  readonly presence: Uint8Array;
-}
-
-function readPresence(reader: ByteReader, stepsCount: number): PresentSteps {
+function readRuns(reader: ByteReader, stepsCount: number): StepRuns {
   const start = reader.uvarint();
   const length = reader.uvarint();
   const gapsCount = reader.uvarint();
   if (length === 0 || start + length > stepsCount || gapsCount >= length) {
     throw corrupt(`${length} steps from ${start} on with ${gapsCount} gaps, of ${stepsCount} steps`);
   }
-  const presence = new Uint8Array(stepsCount);
-  if (gapsCount === 0) return { start, length, gapsCount, presence: presence.fill(1, start, start + length) };
+  if (gapsCount === 0) return [start, start + length];
   const bitmap = reader.bytes((length + 7) >> 3);
-  let presentCount = 0;
+  const runs: number[] = [];
   for (let i = 0; i < length; i++) {
-    const present = ((bitmap[i >> 3] as number) >> (i & 7)) & 1;
-    presence[start + i] = present;
-    presentCount += present;
+    if (((bitmap[i >> 3] as number) >> (i & 7)) & 1) appendRun(runs, start + i, start + i + 1);
   }
+  const presentCount = stepsCountOf(runs);
   if (presentCount !== length - gapsCount) throw corrupt(`${presentCount} steps present, not ${length - gapsCount}`);
-  return { start, length, gapsCount, presence };
+  return runs;
 }
 
-function readColumn(reader: ByteReader, { start, length, gapsCount, presence }: PresentSteps): Float64Array {
-  const column = new Float64Array(presence.length);
+function readColumn(reader: ByteReader, valuesCount: number): Float64Array {
+  const column = new Float64Array(valuesCount);
   const encoding = reader.u8();
-  if (encoding === integerColumn) return column.map((_, step) => (presence[step] === 1 ? reader.uvarint() : 0));
-  if (encoding !== constantColumn && encoding !== plainColumn) throw corrupt(`column of encoding ${encoding}`);
-  const bytes = reader.bytes(encoding === constantColumn ? 8 : 8 * (length - gapsCount));
-  if (gapsCount === 0 && encoding === plainColumn) {
-    new Uint8Array(column.buffer).set(bytes, 8 * start);
-    return column;
-  }
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  const strideBytes = encoding === constantColumn ? 0 : 8;
-  let next = 0;
-  for (let step = 0; step < presence.length; step++) {
-    if (presence[step] === 1) column[step] = view.getFloat64(strideBytes * next++, true);
-  }
+  if (encoding === integerColumn) return column.map(() => reader.uvarint());
+  if (encoding === constantColumn) return column.fill(reader.f64());
+  if (encoding !== plainColumn) throw corrupt(`column of encoding ${encoding}`);
+  new Uint8Array(column.buffer).set(reader.bytes(column.byteLength));
   return column;
 }
 
-function bitmapOf(presence: Uint8Array): Uint8Array {
-  const bitmap = new Uint8Array((presence.length + 7) >> 3);
-  for (const [i, present] of presence.entries()) bitmap[i >> 3] = (bitmap[i >> 3] as number) | (present << (i & 7));
+function bitmapOf(runs: StepRuns, spanStart: number, spanEnd: number): Uint8Array {
+  const bitmap = new Uint8Array((spanEnd - spanStart + 7) >> 3);
+  forEachRun(runs, (first, end) => {
+    for (let i = first - spanStart; i < end - spanStart; i++)
+      bitmap[i >> 3] = (bitmap[i >> 3] as number) | (1 << (i & 7));
+  });
   return bitmap;
 }
 

@@ -4,6 +4,7 @@ import type { ByteReader, ByteWriter } from '../../base/index.ts';
 import { type Buckets, customBoundsSchema, schemaMax, schemaMin } from '../../model/index.ts';
 import { joinHints } from '../histograms/add.ts';
 import { type FloatHistogram, withoutEmpty } from '../histograms/float-histogram.ts';
+import { appendRun, stepsIn } from '../operators/runs.ts';
 import type { QueryControl } from '../queryable.ts';
 import { corrupt, readList, writeList } from './fields.ts';
 import { type HistogramGroup, type HistogramPartial, resetHints } from './histogram-sums.ts';
@@ -31,25 +32,26 @@ export function layoutColumnsCount({ positive, negative }: Layout): number {
 }
 
 export function toColumns({ labels, first, partials }: HistogramGroup, control: QueryControl): HistogramColumns[] {
-  const filled = partials.flatMap((partial, step) => (partial ? { step, ...partial } : []));
+  control.check();
+  const filled = Array.from(partials, ([step, partial]) => ({ step, ...partial })).sort((a, b) => a.step - b.step);
   const byLayout = Map.groupBy(filled, ({ hints, histogram: { schema, zeroThreshold, customBounds } }) =>
     [hints, schema, zeroThreshold, customBounds].join(),
   );
   return Array.from(byLayout.values(), (steps) => {
     const layout = layoutOf(steps);
-    control.addBytes(8 * partials.length * layoutColumnsCount(layout));
-    const presence = new Uint8Array(partials.length);
-    const columns = Array.from({ length: layoutColumnsCount(layout) }, () => new Float64Array(partials.length));
-    for (const { step, histogram, termsCount } of steps) {
+    control.addBytes(8 * steps.length * layoutColumnsCount(layout));
+    const runs: number[] = [];
+    const columns = Array.from({ length: layoutColumnsCount(layout) }, () => new Float64Array(steps.length));
+    for (const [at, { step, histogram, termsCount }] of steps.entries()) {
       const { count, sum, zeroCount, positive, negative } = histogram;
       const values = [termsCount, count, sum, zeroCount].concat(
         countsAt(layout.positive, positive),
         countsAt(layout.negative, negative),
       );
-      for (const [i, column] of columns.entries()) column[step] = values[i] as number;
-      presence[step] = 1;
+      for (const [i, column] of columns.entries()) column[at] = values[i] as number;
+      appendRun(runs, step, step + 1);
     }
-    return { layout, series: { labels, first, presence, columns } };
+    return { layout, series: { labels, first, runs, columns } };
   });
 }
 
@@ -74,23 +76,19 @@ function countsAt(all: readonly number[], { indexes, counts }: Buckets): number[
   return all.map((index) => (indexes[next] === index ? (counts[next++] as number) : 0));
 }
 
-export function fromColumns({
-  layout,
-  series: { labels, first, presence, columns },
-}: HistogramColumns): HistogramGroup {
+export function fromColumns({ layout, series: { labels, first, runs, columns } }: HistogramColumns): HistogramGroup {
   const { hints, schema, zeroThreshold, customBounds } = layout;
   const hint = resetHints.filter((_, i) => (hints & (1 << i)) !== 0).reduce((a, b) => joinHints(a, b).hint);
-  const partials = Array.from(presence, (isPresent, step): HistogramPartial | undefined => {
-    if (isPresent === 0) return undefined;
+  const partials = stepsIn(runs).map((step, at): [number, HistogramPartial] => {
     const [termsCount = 0, count = 0, sum = 0, zeroCount = 0, ...counts] = columns.map(
-      (column) => column[step] as number,
+      (column) => column[at] as number,
     );
     const positive = withoutEmpty(layout.positive, counts.slice(0, layout.positive.length));
     const negative = withoutEmpty(layout.negative, counts.slice(layout.positive.length));
     const histogram = { schema, hint, count, sum, zeroThreshold, zeroCount, customBounds, positive, negative };
-    return { histogram, termsCount, hints };
+    return [step, { histogram, termsCount, hints }];
   });
-  return { labels, first, partials };
+  return { labels, first, partials: new Map(partials) };
 }
 
 export function writeLayout(writer: ByteWriter, layout: Layout): void {

@@ -19,12 +19,16 @@ const usual: FloatHistogram = {
 };
 
 function sumOf(...changes: readonly Partial<FloatHistogram>[]): FloatHistogram | undefined {
-  const sums = new HistogramSums(1, new LimitedQueryControl());
+  const sums = new HistogramSums(new LimitedQueryControl());
   const labels = Labels.of({});
   for (const change of changes) {
-    sums.add({ labels, first: labels, partials: [{ histogram: { ...usual, ...change }, termsCount: 1, hints: 1 }] });
+    sums.add({
+      labels,
+      first: labels,
+      partials: new Map([[0, { histogram: { ...usual, ...change }, termsCount: 1, hints: 1 }]]),
+    });
   }
-  return sums.groups()[0]?.partials[0]?.histogram;
+  return sums.groups()[0]?.partials.get(0)?.histogram;
 }
 
 test('different resolutions give the lower one', () => {

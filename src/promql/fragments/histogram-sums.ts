@@ -14,6 +14,8 @@ import {
 } from '../histograms/index.ts';
 import { type Grouping, groupSeries } from '../operators/grouping.ts';
 import type { SourcedSeries, VectorOperator } from '../operators/operator.ts';
+import { stepEntryBytes, unpackHistograms } from '../operators/histogram-steps.ts';
+import { stepsIn } from '../operators/runs.ts';
 import type { QueryControl } from '../queryable.ts';
 import { columnsCount, firstOf, mergePartials, type PartialSeries, PartialsOperator } from './partials.ts';
 import type { PushableAggregation } from './pushable.ts';
@@ -38,7 +40,7 @@ interface Named {
 
 export interface HistogramGroup extends Named {
   /** By step of the fragment. */
-  readonly partials: readonly (HistogramPartial | undefined)[];
+  readonly partials: ReadonlyMap<number, HistogramPartial>;
 }
 
 class StepSum {
@@ -101,43 +103,37 @@ const isCount = (count: number): boolean => count >= 0 && count < Infinity;
 
 const inexact = (reason: string): TimbalaError => new TimbalaError('PARTIAL_INEXACT', reason);
 
-/** The sums of all groups at all steps of a fragment. */
+/** The sums of all groups of a fragment, at the steps with a histogram. */
 export class HistogramSums {
-  readonly #stepsCount: number;
   readonly #control: QueryControl;
-  readonly #byKey = new Map<string, Named & { readonly sums: (StepSum | undefined)[] }>();
+  readonly #byKey = new Map<string, Named & { readonly sums: Map<number, StepSum> }>();
 
-  constructor(stepsCount: number, control: QueryControl) {
-    this.#stepsCount = stepsCount;
+  constructor(control: QueryControl) {
     this.#control = control;
   }
 
-  /** `group` has the steps from `firstStep` on. */
-  add(group: HistogramGroup, firstStep = 0): void {
+  add(group: HistogramGroup): void {
     const { labels, partials } = group;
     const held = this.#byKey.get(labels.key());
-    if (!held) this.#control.addBytes(8 * this.#stepsCount);
-    const sums = held?.sums ?? Array<StepSum | undefined>(this.#stepsCount).fill(undefined);
+    const sums = held?.sums ?? new Map<number, StepSum>();
     this.#byKey.set(labels.key(), { labels, first: firstOf(held ?? group, group), sums });
-    for (const [step, partial] of partials.entries()) {
-      if (!partial) continue;
-      const sum = sums[firstStep + step];
+    for (const [step, partial] of partials) {
+      const sum = sums.get(step);
       if (sum) {
         sum.add(partial);
         continue;
       }
       // The first term, the total, and its rounding errors.
-      this.#control.addBytes(3 * histogramBytes(partial.histogram));
-      sums[firstStep + step] = new StepSum(partial);
+      this.#control.addBytes(stepEntryBytes + 3 * histogramBytes(partial.histogram));
+      sums.set(step, new StepSum(partial));
     }
   }
 
   groups(): HistogramGroup[] {
-    return Array.from(this.#byKey.values(), ({ labels, first, sums }) => ({
-      labels,
-      first,
-      partials: sums.map((sum) => sum?.read()),
-    }));
+    return Array.from(this.#byKey.values(), ({ labels, first, sums }) => {
+      this.#control.check();
+      return { labels, first, partials: new Map(Array.from(sums, ([step, sum]) => [step, sum.read()])) };
+    });
   }
 
   /**
@@ -161,10 +157,11 @@ export class HistogramSums {
         if (operator !== 'sum' && operator !== 'avg') throw inexact(`k decides if ${operator} tells of histograms`);
         grouped ??= groupSeries(input.series, grouping, without);
         const labels = grouped.groups[grouped.groupOf[index] as number] as Labels;
-        const partials = row.histograms.map(
-          (histogram) => histogram && { histogram, termsCount: 1, hints: bitOf(histogram.hint) },
-        );
-        this.add({ labels, first: (input.series[index] as SourcedSeries).first, partials }, firstStep);
+        const partials = new Map<number, HistogramPartial>();
+        row.histograms.forEach((histogram, step) => {
+          if (histogram) partials.set(firstStep + step, { histogram, termsCount: 1, hints: bitOf(histogram.hint) });
+        });
+        this.add({ labels, first: (input.series[index] as SourcedSeries).first, partials });
         row.histograms = undefined;
       },
     };
@@ -176,32 +173,31 @@ export function withHistograms(
   operator: 'sum' | 'avg',
   floats: readonly (readonly PartialSeries[])[],
   groups: readonly HistogramGroup[],
+  control: QueryControl,
 ): VectorOperator<SourcedSeries> {
   // A state without values gives each group its place among those of floats.
-  const empty = groups.map(({ labels, first, partials: { length } }) => ({
-    labels,
-    first,
-    presence: new Uint8Array(length),
-    columns: Array.from({ length: columnsCount(operator) }, () => new Float64Array(length)),
-  }));
-  const states = mergePartials(operator, [...floats, empty]);
+  const columns = Array.from({ length: columnsCount(operator) }, () => new Float64Array(0));
+  const empty = groups.map(({ labels, first }) => ({ labels, first, runs: [], columns }));
+  const states = mergePartials(operator, [...floats, empty], control);
   const partialsOf = new Map(groups.map(({ labels, partials }) => [labels.key(), partials]));
-  const results = states.map(({ labels, presence }) =>
-    partialsOf.get(labels.key())?.map((partial, step) => {
-      if (!partial) return undefined;
-      if (presence[step] === 1) throw inexact('a group has floats and histograms at one step');
-      return operator === 'avg'
-        ? withoutEmptyBuckets(divide(partial.histogram, partial.termsCount))
-        : partial.histogram;
-    }),
-  );
+  const resultOf = ({ histogram, termsCount }: HistogramPartial): FloatHistogram =>
+    operator === 'avg' ? withoutEmptyBuckets(divide(histogram, termsCount)) : histogram;
+  const results = states.map(({ labels, runs }) => {
+    const partials = partialsOf.get(labels.key());
+    if (!partials) return undefined;
+    control.check();
+    if (stepsIn(runs).some((step) => partials.has(step)))
+      throw inexact('a group has floats and histograms at one step');
+    return new Map(Array.from(partials, ([step, partial]) => [step, resultOf(partial)]));
+  });
   const ofFloats = new PartialsOperator(operator, states);
   return {
     series: ofFloats.series,
     hasEffects: false,
     read: (index, row) => {
       ofFloats.read(index, row);
-      row.histograms = results[index];
+      const histograms = results[index];
+      row.histograms = histograms && unpackHistograms(histograms, row.stepsCount);
     },
   };
 }

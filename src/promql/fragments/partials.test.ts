@@ -4,11 +4,15 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { hasCode } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
-import { type PartialOperator, partialAccumulatorOf } from '../operators/aggregation.ts';
+import type { PartialOperator } from '../operators/aggregation.ts';
 import { Row } from '../operators/operator.ts';
 import { mergePartials, type PartialSeries, PartialsOperator } from './partials.ts';
+import { FoldAccumulator } from '../operators/accumulators.ts';
+import { folds } from '../operators/folds.ts';
+import { LimitedQueryControl } from '../query-control.ts';
 
 const group = Labels.of({ group: 'a' });
+const control = new LimitedQueryControl();
 const sharesMax = 4;
 
 interface Shared {
@@ -26,14 +30,13 @@ function rowOf(value: number): Row {
 }
 
 function stateOf(operator: PartialOperator, values: readonly number[]): PartialSeries {
-  const accumulator = partialAccumulatorOf(operator, 1, 1);
+  const accumulator = new FoldAccumulator(folds[operator], 1, 1, control);
   for (const value of values) accumulator.add(0, rowOf(value));
-  const { presence, columns } = accumulator.partial(0);
-  return { labels: group, first: group, presence: presence.slice(), columns: columns.map((each) => each.slice()) };
+  return { labels: group, first: group, ...accumulator.partial(0) };
 }
 
 function together(operator: PartialOperator, values: readonly number[]): number {
-  const accumulator = partialAccumulatorOf(operator, 1, 1);
+  const accumulator = new FoldAccumulator(folds[operator], 1, 1, control);
   for (const value of values) accumulator.add(0, rowOf(value));
   const row = new Row(1);
   accumulator.read(0, row);
@@ -53,7 +56,7 @@ function inShares(operator: PartialOperator, all: readonly Shared[]): number | u
         ),
       ]);
     const row = new Row(1);
-    new PartialsOperator(operator, mergePartials(operator, states)).read(0, row);
+    new PartialsOperator(operator, mergePartials(operator, states, control)).read(0, row);
     return row.values[0] as number;
   } catch (error) {
     assert(hasCode(error, 'PARTIAL_INEXACT'));
@@ -135,10 +138,14 @@ test('groups are in the order of their first series, which may be in any share',
     labels: Labels.of({ group: name }),
     first: Labels.of({ series: first }),
   });
-  const merged = mergePartials('count', [
-    [named('a', '5'), named('b', '2')],
-    [named('c', '3'), named('a', '1')],
-  ]);
+  const merged = mergePartials(
+    'count',
+    [
+      [named('a', '5'), named('b', '2')],
+      [named('c', '3'), named('a', '1')],
+    ],
+    control,
+  );
   assert.deepEqual(
     merged.map(({ labels, first, columns }) => [labels.get('group'), first.get('series'), columns[0]?.[0]]),
     [

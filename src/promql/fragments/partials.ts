@@ -6,6 +6,22 @@ import { Labels } from '../../model/index.ts';
 import type { PartialState } from '../operators/accumulators.ts';
 import type { PartialOperator } from '../operators/aggregation.ts';
 import type { Row, SourcedSeries, VectorOperator } from '../operators/operator.ts';
+import {
+  appendRun,
+  concatenated,
+  copyValues,
+  differenceOf,
+  forEachRun,
+  intersectionOf,
+  markRuns,
+  positionsIn,
+  type StepRuns,
+  runsBytes,
+  scatter,
+  stepsCountOf,
+  unionOf,
+} from '../operators/runs.ts';
+import { checking, WorkMeter } from '../operators/work-meter.ts';
 import type { QueryControl } from '../queryable.ts';
 
 /** A group over the steps of a fragment. For topk and bottomk, a series that may be selected. */
@@ -33,10 +49,13 @@ export function columnsCount(operator: PartialOperator | 'topk' | 'bottomk'): nu
 export function mergePartials(
   operator: PartialOperator,
   fragments: Iterable<readonly PartialSeries[]>,
+  control: QueryControl,
 ): PartialSeries[] {
+  const work = new WorkMeter(control);
   const byKey = new Map<string, PartialSeries>();
   for (const fragment of fragments) {
     for (const addition of fragment) {
+      work.addSeries(addition.columns[0]?.length);
       demandFinite(operator, addition);
       const key = addition.labels.key();
       const held = byKey.get(key);
@@ -44,96 +63,121 @@ export function mergePartials(
         byKey.set(key, addition);
         continue;
       }
-      addState(operator, held, addition);
-      demandFinite(operator, held);
-      byKey.set(key, { ...held, first: firstOf(held, addition) });
+      const state = addState(operator, held, addition);
+      demandFinite(operator, state);
+      byKey.set(key, { labels: held.labels, first: firstOf(held, addition), runs: state.runs, columns: state.columns });
     }
   }
-  return sortByFirst([...byKey.values()]);
+  return sortByFirst([...byKey.values()], control);
 }
 
 /** Joins states over consecutive stretches of steps to states over all steps of a fragment. */
 export class JoinedPartials {
-  readonly #stepsCount: number;
   readonly #control: QueryControl;
-  readonly #byKey = new Map<string, PartialSeries>();
+  readonly #work: WorkMeter;
+  /** The states of each group in its stretches, with the steps of the fragment. */
+  readonly #byKey = new Map<string, PartialSeries[]>();
 
-  constructor(stepsCount: number, control: QueryControl) {
-    this.#stepsCount = stepsCount;
+  constructor(control: QueryControl) {
     this.#control = control;
+    this.#work = new WorkMeter(control);
   }
 
-  /** Copies the states of a stretch that begins at `firstStep`. */
-  add(firstStep: number, stretch: readonly PartialSeries[]): void {
-    for (const addition of stretch) {
-      const key = addition.labels.key();
-      const held = this.#byKey.get(key) ?? this.#empty(addition);
-      held.presence.set(addition.presence, firstStep);
-      for (const [i, column] of addition.columns.entries()) held.columns[i]?.set(column, firstStep);
-      this.#byKey.set(key, { ...held, first: firstOf(held, addition) });
+  /** Keeps the states of a stretch that begins at `firstStep`, and counts their memory. Stretches must be added in order. */
+  add(firstStep: number, stretch: Iterable<PartialSeries>): void {
+    for (const { labels, first, runs, columns } of stretch) {
+      const valuesCount = stepsCountOf(runs) * columns.length;
+      this.#work.addSeries(valuesCount);
+      this.#control.addBytes(runsBytes(runs) + 8 * valuesCount);
+      const piece = { labels, first, runs: runs.map((step) => firstStep + step), columns };
+      const pieces = this.#byKey.get(labels.key());
+      if (pieces) pieces.push(piece);
+      else this.#byKey.set(labels.key(), [piece]);
     }
   }
 
-  #empty({ labels, first, columns }: PartialSeries): PartialSeries {
-    const stepsCount = this.#stepsCount;
-    this.#control.addBytes((1 + 8 * columns.length) * stepsCount);
-    return {
-      labels,
-      first,
-      presence: new Uint8Array(stepsCount),
-      columns: columns.map(() => new Float64Array(stepsCount)),
-    };
-  }
-
+  /** To be called once, because it frees the stretches while it joins them. */
   series(): PartialSeries[] {
-    return sortByFirst([...this.#byKey.values()]);
+    const joined = Array.from(this.#byKey.values(), (pieces) => {
+      this.#work.addSeries();
+      return pieces.length === 1 ? (pieces[0] as PartialSeries) : joinPieces(pieces.splice(0));
+    });
+    return sortByFirst(joined, this.#control);
   }
+}
+
+function joinPieces(pieces: readonly PartialSeries[]): PartialSeries {
+  const { labels, first, columns } = pieces.reduce((a, b) => (Labels.compare(a.first, b.first) <= 0 ? a : b));
+  const runs: number[] = [];
+  for (const piece of pieces) forEachRun(piece.runs, (from, end) => appendRun(runs, from, end));
+  const joined = columns.map((_, i) => concatenated(pieces.map((piece) => piece.columns[i] as Float64Array)));
+  return { labels, first, runs, columns: joined };
 }
 
 export function firstOf(a: { readonly first: Labels }, b: { readonly first: Labels }): Labels {
   return Labels.compare(a.first, b.first) <= 0 ? a.first : b.first;
 }
 
-export function sortByFirst<T extends { readonly first: Labels }>(series: T[]): T[] {
-  return series.sort((a, b) => Labels.compare(a.first, b.first));
+export function sortByFirst<T extends { readonly first: Labels }>(series: T[], control: QueryControl): T[] {
+  return series.sort(checking(control, (a, b) => Labels.compare(a.first, b.first)));
 }
 
 /** Refuses infinite sums, because the order of the terms may decide whether a sum overflows. */
-function demandFinite(operator: PartialOperator, { presence, columns: [sums] }: PartialState): void {
+function demandFinite(operator: PartialOperator, { columns: [sums] }: PartialState): void {
   if (operator !== 'sum' && operator !== 'avg') return;
-  for (let step = 0; step < presence.length; step++) {
-    if (presence[step] === 1 && Math.abs(sums?.[step] as number) === Infinity) {
-      throw new TimbalaError('PARTIAL_INEXACT', 'a sum has left the range of finite numbers');
-    }
+  if (sums?.includes(Infinity) || sums?.includes(-Infinity)) {
+    throw new TimbalaError('PARTIAL_INEXACT', 'a sum has left the range of finite numbers');
   }
 }
 
-function addState(operator: PartialOperator, held: PartialState, addition: PartialState): void {
-  const { presence, columns } = addition;
-  for (let step = 0; step < presence.length; step++) {
-    if (presence[step] === 0) continue;
-    if (held.presence[step] === 1) addAtStep(operator, held.columns, columns, step);
-    else for (const [i, column] of columns.entries()) (held.columns[i] as Float64Array)[step] = column[step] as number;
-    held.presence[step] = 1;
+/** May change `held`. */
+function addState(operator: PartialOperator, held: PartialState, addition: PartialState): PartialState {
+  // The usual case: both have the same steps.
+  if (held.runs.length === addition.runs.length && held.runs.every((step, i) => step === addition.runs[i])) {
+    for (let at = 0, count = stepsCountOf(held.runs); at < count; at++)
+      addAt(operator, held.columns, addition.columns, at);
+    return held;
   }
+  const runs = unionOf(held.runs, addition.runs);
+  const [columns, added] = [columnsOver(runs, held), columnsOver(runs, addition)];
+  const common = intersectionOf(held.runs, addition.runs);
+  forEachRun(positionsIn(runs, common), (first, end) => {
+    for (let at = first; at < end; at++) addAt(operator, columns, added, at);
+  });
+  forEachRun(positionsIn(runs, differenceOf(addition.runs, common)), (first, end) => {
+    for (const [i, column] of columns.entries())
+      copyValues(added[i] as Float64Array, first, column, first, end - first);
+  });
+  return { runs, columns };
+}
+
+/** The columns of a state, with room for all steps of `runs`. */
+function columnsOver(runs: StepRuns, state: PartialState): Columns {
+  const stepsCount = stepsCountOf(runs);
+  return state.columns.map((column) => {
+    if (column.length === stepsCount) return column;
+    const wider = new Float64Array(stepsCount);
+    scatter(positionsIn(runs, state.runs), column, wider);
+    return wider;
+  });
 }
 
 type Columns = readonly Float64Array[];
 
-function addAtStep(operator: PartialOperator, held: Columns, addition: Columns, step: number): void {
+function addAt(operator: PartialOperator, held: Columns, addition: Columns, at: number): void {
   switch (operator) {
     case 'group':
       return;
     case 'count':
-      return replaceAt(held, addition, step, 0, (a, b) => a + b);
+      return replaceAt(held, addition, at, 0, (a, b) => a + b);
     case 'max':
     case 'min':
-      return replaceAt(held, addition, step, 0, (a, b) => extreme(a, b, operator === 'max'));
+      return replaceAt(held, addition, at, 0, (a, b) => extreme(a, b, operator === 'max'));
     case 'sum':
-      return addSums(held, addition, step);
+      return addSums(held, addition, at);
     case 'avg':
-      addSums(held, addition, step);
-      return replaceAt(held, addition, step, 2, (a, b) => a + b);
+      addSums(held, addition, at);
+      return replaceAt(held, addition, at, 2, (a, b) => a + b);
     default:
       unreachable(operator);
   }
@@ -142,25 +186,25 @@ function addAtStep(operator: PartialOperator, held: Columns, addition: Columns, 
 function replaceAt(
   held: Columns,
   addition: Columns,
-  step: number,
+  at: number,
   column: number,
   combine: (a: number, b: number) => number,
 ): void {
   const values = held[column] as Float64Array;
-  values[step] = combine(values[step] as number, addition[column]?.[step] as number);
+  values[at] = combine(values[at] as number, addition[column]?.[at] as number);
 }
 
 /** Adds the other sum with Neumaier's method. The rounding errors of both are added up, too. */
-function addSums(held: Columns, addition: Columns, step: number): void {
+function addSums(held: Columns, addition: Columns, at: number): void {
   const sums = held[0] as Float64Array;
   const compensations = held[1] as Float64Array;
-  const value = addition[0]?.[step] as number;
-  const compensation = addition[1]?.[step] as number;
-  const sum = sums[step] as number;
+  const value = addition[0]?.[at] as number;
+  const compensation = addition[1]?.[at] as number;
+  const sum = sums[at] as number;
   const total = sum + value;
   const error = Math.abs(sum) >= Math.abs(value) ? sum - total + value : value - total + sum;
-  sums[step] = total;
-  compensations[step] = (compensations[step] as number) + compensation + error;
+  sums[at] = total;
+  compensations[at] = (compensations[at] as number) + compensation + error;
 }
 
 function extreme(a: number, b: number, isMax: boolean): number {
@@ -185,27 +229,27 @@ export class PartialsOperator implements VectorOperator<SourcedSeries> {
   }
 
   read(index: number, row: Row): void {
-    const { presence, columns } = this.#states[index] as PartialSeries;
-    row.clear();
-    for (let step = 0; step < presence.length; step++) {
-      if (presence[step] === 0) continue;
-      row.values[step] = resultOf(this.#operator, columns, step);
-      row.presence[step] = 1;
-      row.presentCount++;
-    }
+    const { runs, columns } = this.#states[index] as PartialSeries;
+    let at = 0;
+    forEachRun(runs, (first, end) => {
+      for (let step = first; step < end; step++) row.values[step] = resultOf(this.#operator, columns, at++);
+    });
+    markRuns(runs, 1, row.presence);
+    row.presentCount = at;
+    row.histograms = undefined;
   }
 }
 
-function resultOf(operator: PartialOperator, [values, compensations, counts]: Columns, step: number): number {
-  const value = values?.[step] as number;
+function resultOf(operator: PartialOperator, [values, compensations, counts]: Columns, at: number): number {
+  const value = values?.[at] as number;
   switch (operator) {
     case 'group':
       return 1;
     case 'sum':
-      return value + (compensations?.[step] as number);
+      return value + (compensations?.[at] as number);
     case 'avg': {
-      const count = counts?.[step] as number;
-      return value / count + (compensations?.[step] as number) / count;
+      const count = counts?.[at] as number;
+      return value / count + (compensations?.[at] as number) / count;
     }
     default:
       return value;

@@ -207,20 +207,21 @@ function uniteSeries(
   evaluation: Evaluation,
 ): VectorOperator<SourcedSeries> {
   const { operator } = aggregation;
+  const { control } = evaluation;
   const partials = fragments.map(({ series }) => series);
   const histograms = fragments.flatMap((fragment) => fragment.histograms ?? []);
   if (histograms.length > 0 && (operator === 'sum' || operator === 'avg')) {
-    const sums = new HistogramSums(grid.stepsCount, evaluation.control);
+    const sums = new HistogramSums(control);
     for (const each of histograms) {
-      evaluation.control.check();
+      control.check();
       sums.add(fromColumns(each));
     }
-    return withHistograms(operator, partials, sums.groups());
+    return withHistograms(operator, partials, sums.groups(), control);
   }
-  if (isFolding(operator)) return new PartialsOperator(operator, mergePartials(operator, partials));
-  const candidates = candidatesOf(partials);
+  if (isFolding(operator)) return new PartialsOperator(operator, mergePartials(operator, partials, control));
+  const candidates = candidatesOf(partials, control);
   const limits = evaluateScalar(present(aggregation.parameter, 'parameter'), grid, withoutSeries(evaluation));
-  demandUntied(aggregation, candidates, limits);
+  demandUntied(aggregation, candidates, limits, control);
   return selectK({ ...aggregation, operator }, candidates, limits, evaluation);
 }
 

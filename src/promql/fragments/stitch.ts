@@ -2,7 +2,9 @@
 // with equal labels become one.
 import { present } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
-import { fold, partialAccumulatorOf } from '../operators/aggregation.ts';
+import { FoldAccumulator } from '../operators/accumulators.ts';
+import { fold } from '../operators/aggregation.ts';
+import { folds } from '../operators/folds.ts';
 import type { BuildContext } from '../operators/build-context.ts';
 import { evaluateScalar } from '../operators/build-scalar.ts';
 import { Row, type SourcedSeries, type VectorOperator } from '../operators/operator.ts';
@@ -10,6 +12,8 @@ import { selectK } from '../operators/select-k.ts';
 import { sortByFirst } from './partials.ts';
 import type { PushedAggregation, RemainingPart } from './push-down.ts';
 import { isFolding, sourcedInput } from './sourced-input.ts';
+import { WorkMeter } from '../operators/work-meter.ts';
+import type { QueryControl } from '../queryable.ts';
 
 interface Part {
   readonly firstStep: number;
@@ -18,7 +22,7 @@ interface Part {
 }
 
 export function stitch(pushed: PushedAggregation, context: BuildContext): VectorOperator {
-  const { annotations } = context.evaluation;
+  const { annotations, control } = context.evaluation;
   const firstSite = annotations.sitesCount;
   const evaluated = pushed.remaining.map((part) => ({
     firstStep: part.firstStep,
@@ -31,7 +35,7 @@ export function stitch(pushed: PushedAggregation, context: BuildContext): Vector
   );
   const parts = [...pushed.answered, ...evaluated];
   // The operator of a single part is returned as it is, because the order of its series matters at a single step.
-  return parts.length === 1 ? (parts[0] as Part).operator : new StitchedOperator(parts);
+  return parts.length === 1 ? (parts[0] as Part).operator : new StitchedOperator(parts, control);
 }
 
 function evaluatePart(part: RemainingPart, context: BuildContext): VectorOperator<SourcedSeries> {
@@ -43,7 +47,8 @@ function evaluatePart(part: RemainingPart, context: BuildContext): VectorOperato
     return selectK({ ...aggregation, operator }, sourcedInput(part, grid, context), limits, evaluation);
   }
   const input = sourcedInput(part, grid, context);
-  const make = (groupsCount: number) => partialAccumulatorOf(operator, groupsCount, grid.stepsCount);
+  const make = (groupsCount: number) =>
+    new FoldAccumulator(folds[operator], groupsCount, grid.stepsCount, evaluation.control);
   const { groups, read } = fold(aggregation, input, make, grid.stepsCount, evaluation);
   return {
     series: groups.map(({ labels, firstSeries: { first } }) => ({ labels, first, dropsName: false })),
@@ -61,11 +66,13 @@ class StitchedOperator implements VectorOperator<SourcedSeries> {
     readonly row: Row;
   }[];
 
-  constructor(parts: readonly Part[]) {
+  constructor(parts: readonly Part[], control: QueryControl) {
+    const work = new WorkMeter(control);
     const byKey = new Map<string, SourcedSeries>();
     this.#parts = parts.map((part) => {
       const indexByKey = new Map<string, number>();
       for (const [index, series] of part.operator.series.entries()) {
+        work.addSeries();
         const key = series.labels.key();
         indexByKey.set(key, index);
         const held = byKey.get(key);
@@ -73,7 +80,7 @@ class StitchedOperator implements VectorOperator<SourcedSeries> {
       }
       return { part, indexByKey, row: new Row(part.stepsCount) };
     });
-    this.series = sortByFirst([...byKey.values()]);
+    this.series = sortByFirst([...byKey.values()], control);
   }
 
   read(index: number, into: Row): void {

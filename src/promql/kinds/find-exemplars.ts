@@ -43,7 +43,7 @@ export async function findExemplars(
     const series = read.series.filter((each) => each.selectors.includes(i));
     const groups = replica.areNamedBy(matchers)
       ? series.map((each) => ({ labels: each.labels, copies: [each] }))
-      : replica.group(series);
+      : replica.group(series, control);
     for (const group of groups) {
       const key = group.labels.key();
       if (group.copies.length > (found.get(key)?.copies.length ?? 0)) found.set(key, group);

@@ -2,14 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import {
-  type Accumulator,
-  AverageAccumulator,
-  CountAccumulator,
-  ExtremeAccumulator,
-  SumAccumulator,
-  VarianceAccumulator,
-} from './accumulators.ts';
+import { LimitedQueryControl } from '../query-control.ts';
+import { FoldAccumulator } from './accumulators.ts';
+import { type Fold, folds } from './folds.ts';
 import { Row } from './operator.ts';
 
 type Column = readonly (number | undefined)[];
@@ -20,14 +15,15 @@ const value = fc.oneof(
   fc.constantFrom(-0, Infinity, -Infinity, NaN, 1e308, -1e308, 1e-308),
 );
 const column: fc.Arbitrary<Column> = fc.array(fc.option(value, { nil: undefined, freq: 4 }), { maxLength: 30 });
+/** Columns repeat, so that runs and gaps are shorter and longer than tiles. */
+const steps = fc
+  .array(fc.tuple(column, fc.constantFrom(1, 1, 1, 15, 16, 40, 600)), { minLength: 1, maxLength: 5 })
+  .map((parts) => parts.flatMap(([each, count]) => Array<Column>(count).fill(each)));
 
 /** Each entry is a step with the values of a column, so that steps are independent of each other. */
-function aggregated(
-  accumulator: (groupsCount: number, stepsCount: number) => Accumulator,
-  columns: readonly Column[],
-): (number | undefined)[] {
+function aggregated(fold: Fold, columns: readonly Column[]): (number | undefined)[] {
   // Values go to the second of three groups. The other two must stay empty.
-  const into = accumulator(3, columns.length);
+  const into = new FoldAccumulator(fold, 3, columns.length, new LimitedQueryControl());
   const rowsCount = Math.max(0, ...columns.map(({ length }) => length));
   for (let i = 0; i < rowsCount; i++) {
     const row = new Row(columns.length);
@@ -52,17 +48,14 @@ function aggregated(
   return columns.map((_, step) => (result.presence[step] === 1 ? (result.values[step] as number) : undefined));
 }
 
-function checkEach(
-  accumulator: (groupsCount: number, stepsCount: number) => Accumulator,
-  reference: (values: number[]) => number,
-): void {
+function checkEach(fold: Fold, reference: (values: number[]) => number): void {
   fc.assert(
-    fc.property(fc.array(column, { minLength: 1, maxLength: 4 }), (columns) => {
+    fc.property(steps, (columns) => {
       const expected = columns.map((each) => {
         const values = each.filter((one) => one !== undefined);
         return values.length === 0 ? undefined : reference(values);
       });
-      assert.deepEqual(aggregated(accumulator, columns), expected);
+      assert.deepEqual(aggregated(fold, columns), expected);
     }),
   );
 }
@@ -77,85 +70,62 @@ function kahanAdd(value: number, sum: number, compensation: number): [number, nu
 }
 
 test('sum is compensated, in the order of the input', () => {
-  checkEach(
-    (groups, steps) => new SumAccumulator(groups, steps),
-    ([first = 0, ...rest]) => {
-      let [sum, compensation] = [first, 0];
-      for (const each of rest) [sum, compensation] = kahanAdd(each, sum, compensation);
-      return sum + compensation;
-    },
-  );
+  checkEach(folds.sum, ([first = 0, ...rest]) => {
+    let [sum, compensation] = [first, 0];
+    for (const each of rest) [sum, compensation] = kahanAdd(each, sum, compensation);
+    return sum + compensation;
+  });
   const lostWithoutCompensation = [[1, 1e100, 1, -1e100]];
-  assert.deepEqual(
-    aggregated((groups, steps) => new SumAccumulator(groups, steps), lostWithoutCompensation),
-    [2],
-  );
+  assert.deepEqual(aggregated(folds.sum, lostWithoutCompensation), [2]);
 });
 
 test('avg becomes an incremental mean if the sum overflows', () => {
-  checkEach(
-    (groups, steps) => new AverageAccumulator(groups, steps),
-    ([first = 0, ...rest]) => {
-      let [sum, mean, compensation, count, isIncremental] = [first, 0, 0, 1, false];
-      for (const each of rest) {
-        count++;
-        if (!isIncremental) {
-          const [next, nextCompensation] = kahanAdd(each, sum, compensation);
-          if (!isInfinite(next)) {
-            [sum, compensation] = [next, nextCompensation];
-            continue;
-          }
-          isIncremental = true;
-          mean = sum / (count - 1);
-          compensation /= count - 1;
+  checkEach(folds.avg, ([first = 0, ...rest]) => {
+    let [sum, mean, compensation, count, isIncremental] = [first, 0, 0, 1, false];
+    for (const each of rest) {
+      count++;
+      if (!isIncremental) {
+        const [next, nextCompensation] = kahanAdd(each, sum, compensation);
+        if (!isInfinite(next)) {
+          [sum, compensation] = [next, nextCompensation];
+          continue;
         }
-        const share = (count - 1) / count;
-        [mean, compensation] = kahanAdd(each / count, share * mean, share * compensation);
+        isIncremental = true;
+        mean = sum / (count - 1);
+        compensation /= count - 1;
       }
-      return isIncremental ? mean + compensation : sum / count + compensation / count;
-    },
-  );
-  assert.deepEqual(
-    aggregated((groups, steps) => new AverageAccumulator(groups, steps), [[1.5e308, 1.5e308]]),
-    [1.5e308],
-  );
+      const share = (count - 1) / count;
+      [mean, compensation] = kahanAdd(each / count, share * mean, share * compensation);
+    }
+    return isIncremental ? mean + compensation : sum / count + compensation / count;
+  });
+  assert.deepEqual(aggregated(folds.avg, [[1.5e308, 1.5e308]]), [1.5e308]);
 });
 
 test('count and group', () => {
-  checkEach(
-    (groups, steps) => new CountAccumulator(groups, steps, false),
-    (values) => values.length,
-  );
-  checkEach(
-    (groups, steps) => new CountAccumulator(groups, steps, true),
-    () => 1,
-  );
+  checkEach(folds.count, (values) => values.length);
+  checkEach(folds.group, () => 1);
 });
 
 test('min and max return the first of equal values, and NaN only without any number', () => {
   for (const isMax of [false, true]) {
-    checkEach(
-      (groups, steps) => new ExtremeAccumulator(groups, steps, isMax),
-      ([first = 0, ...rest]) =>
-        rest.reduce((held, each) => ((isMax ? held < each : held > each) || Number.isNaN(held) ? each : held), first),
+    checkEach(isMax ? folds.max : folds.min, ([first = 0, ...rest]) =>
+      rest.reduce((held, each) => ((isMax ? held < each : held > each) || Number.isNaN(held) ? each : held), first),
     );
   }
 });
 
 test('stddev and stdvar', () => {
   for (const isDeviation of [false, true]) {
-    checkEach(
-      (groups, steps) => new VarianceAccumulator(groups, steps, isDeviation),
-      ([first = 0, ...rest]) => {
-        let [mean, squares, count] = [first, Number.isFinite(first) ? 0 : NaN, 1];
-        for (const each of rest) {
-          count++;
-          const delta = each - mean;
-          mean += delta / count;
-          squares += delta * (each - mean);
-        }
-        return isDeviation ? Math.sqrt(squares / count) : squares / count;
-      },
-    );
+    checkEach(isDeviation ? folds.stddev : folds.stdvar, ([first = 0, ...rest]) => {
+      let [mean, squares, count] = [first, Number.isFinite(first) ? 0 : NaN, 1];
+      for (const each of rest) {
+        count++;
+        const delta = each - mean;
+        mean += delta / count;
+        squares += delta * (each - mean);
+      }
+      return isDeviation ? Math.sqrt(squares / count) : squares / count;
+    });
   }
 });

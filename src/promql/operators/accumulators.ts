@@ -1,7 +1,11 @@
-// The accumulators of aggregations. Each has all groups and steps of one aggregation in flat columns, group by group. Rows must be added in
-// the order of the input, which is Prometheus's order, so that sums are rounded in the same way. An accumulator does not keep the rows.
-import { TimbalaError } from '../../base/index.ts';
+// Holds the state of all groups of an aggregation, at the steps near their values (tiles.ts). The slots of many tiles lie in one *slab*,
+// because a typed array for each would take longer to make than to fill. An accumulator does not keep the rows that it gets.
+import type { QueryControl } from '../queryable.ts';
+import type { Fold, Slots } from './folds.ts';
 import { Row } from './operator.ts';
+import { floatRunsOf } from './packed-row.ts';
+import { copyValues, gather, type StepRuns } from './runs.ts';
+import { GroupTiles, type Tile } from './tiles.ts';
 
 export interface Accumulator {
   /** `row` must hold at least one value. */
@@ -10,365 +14,136 @@ export interface Accumulator {
   read(group: number, into: Row): void;
 }
 
-/**
- * The state of one group. States of the same group from other nodes can be added to it (partials.ts). The arrays may be views of those of
- * the accumulator. At steps with a `presence` of 0, the columns mean nothing.
- */
+/** The state of one group. States of the same group from other nodes can be added to it (partials.ts). */
 export interface PartialState {
-  readonly presence: Uint8Array;
+  /** The steps with a value. */
+  readonly runs: StepRuns;
+  /** Each has one number for each of these steps. */
   readonly columns: readonly Float64Array[];
 }
 
-export interface PartialAccumulator extends Accumulator {
-  /** Throws PARTIAL_INEXACT if the state depends on the order of the values. */
-  partial(group: number): PartialState;
+/** Many times the longest tile, so that the unused end of a slab is a small part of it. */
+const slabSlotsMax = 16_384;
+const tileBytes = 80;
+
+interface Slab {
+  readonly slots: Slots;
+  /** By slot: its number of values, less that of the step before it in its tile. So a run of any length changes only two entries. */
+  readonly countChanges: Int32Array;
 }
 
-/** The greatest memory that an accumulator needs for a group and step. */
-export const accumulatorBytes = 24;
+interface SlotsTile extends Tile<SlotsTile>, Slab {
+  /** The slot of a step is `base + step`. */
+  readonly base: number;
+}
 
-/** Counts the values at each step. For a row without gaps, which is the usual case, it notes only the first step and the end. */
-class StepCounts {
-  readonly #groupsCount: number;
+export class FoldAccumulator implements Accumulator {
+  readonly #fold: Fold;
   readonly #stepsCount: number;
-  /** The difference between the count of each step and that of the step before. A group has one entry more than steps. */
-  readonly #changes: Int32Array;
-  /** The counts of rows with gaps. Undefined until there is such a row. */
-  #scattered: Uint32Array | undefined;
+  readonly #control: QueryControl;
+  readonly #tiles: GroupTiles<SlotsTile>;
+  /** The slots that are still needed if every group gets a value at every step. */
+  #slotsLeftCount: number;
+  #slab: Slab | undefined;
+  #nextSlot = 0;
+  #row: Row | undefined;
 
-  constructor(groupsCount: number, stepsCount: number) {
-    this.#groupsCount = groupsCount;
+  constructor(fold: Fold, groupsCountMax: number, stepsCount: number, control: QueryControl) {
+    this.#fold = fold;
     this.#stepsCount = stepsCount;
-    this.#changes = new Int32Array(groupsCount * (stepsCount + 1));
+    this.#control = control;
+    this.#slotsLeftCount = groupsCountMax * stepsCount;
+    this.#tiles = new GroupTiles(stepsCount, (first, end) => this.#makeTile(first, end));
   }
 
-  add(group: number, row: Row, first: number, end: number): void {
-    if (end - first === row.presentCount) {
-      const base = group * (this.#stepsCount + 1);
-      this.#changes[base + first] = (this.#changes[base + first] as number) + 1;
-      this.#changes[base + end] = (this.#changes[base + end] as number) - 1;
-      return;
+  #makeTile(first: number, end: number): SlotsTile {
+    this.#control.addBytes(tileBytes);
+    if (!this.#slab || this.#nextSlot + end - first > this.#slab.countChanges.length) {
+      const slotsCount = Math.min(slabSlotsMax, this.#slotsLeftCount);
+      this.#control.addBytes(slotsCount * (this.#fold.slotBytes + Int32Array.BYTES_PER_ELEMENT));
+      this.#slab = { slots: this.#fold.makeSlots(slotsCount), countChanges: new Int32Array(slotsCount) };
+      this.#nextSlot = 0;
     }
-    const scattered = (this.#scattered ??= new Uint32Array(this.#groupsCount * this.#stepsCount));
-    const base = group * this.#stepsCount;
-    for (let step = first; step < end; step++) {
-      scattered[base + step] = (scattered[base + step] as number) + (row.presence[step] as number);
+    const base = this.#nextSlot - first;
+    this.#nextSlot += end - first;
+    this.#slotsLeftCount -= end - first;
+    return { first, end, next: undefined, base, slots: this.#slab.slots, countChanges: this.#slab.countChanges };
+  }
+
+  add(group: number, row: Row): void {
+    const { presence, firstPresent, endPresent } = row;
+    const hasGaps = endPresent - firstPresent > row.presentCount;
+    for (let first = firstPresent; first >= 0;) {
+      const tile = this.#tiles.at(group, first, presence);
+      const end = Math.min(endPresent, tile.end);
+      if (hasGaps) countMarked(tile, presence);
+      else countRun(tile, first, end);
+      tile.slots.add?.(tile.base, row, first, end);
+      first = end < endPresent ? row.presentFrom(end) : -1;
     }
   }
 
-  /** Writes the counts as values, and marks the steps with a count as present. */
+  /** Counts one value. Only for a fold that needs no more than that. */
+  count(group: number, step: number): void {
+    countRun(this.#tiles.at(group, step), step, step + 1);
+  }
+
   read(group: number, into: Row): void {
-    const changesBase = group * (this.#stepsCount + 1);
-    const scatteredBase = group * this.#stepsCount;
-    let count = 0;
+    this.#readCounts(group, into);
+    for (let tile = this.#tiles.firstOf(group); tile; tile = tile.next) {
+      tile.slots.read?.(tile.base, into.values, tile.first, tile.end);
+    }
+  }
+
+  /** Writes the numbers of values, at the steps that have any. */
+  #readCounts(group: number, into: Row): void {
+    const { values, presence } = into;
     let presentCount = 0;
-    for (let step = 0; step < into.stepsCount; step++) {
-      count += this.#changes[changesBase + step] as number;
-      const total = count + (this.#scattered?.[scatteredBase + step] ?? 0);
-      const present = total > 0 ? 1 : 0;
-      into.values[step] = total;
-      into.presence[step] = present;
-      presentCount += present;
+    let written = 0;
+    for (let tile = this.#tiles.firstOf(group); tile; tile = tile.next) {
+      const { base, countChanges, first, end } = tile;
+      if (written < first) presence.fill(0, written, first);
+      for (let step = first, count = 0; step < end; step++) {
+        count += countChanges[base + step] as number;
+        const present = count > 0 ? 1 : 0;
+        values[step] = count;
+        presence[step] = present;
+        presentCount += present;
+      }
+      written = end;
     }
+    into.clearAround(0, written);
     into.presentCount = presentCount;
+    into.histograms = undefined;
   }
 
-  row(group: number): Row {
-    const row = new Row(this.#stepsCount);
-    this.read(group, row);
-    return row;
-  }
-}
-
-/**
- * Neumaier's compensated sum (Zeitschrift für Angewandte Mathematik und Mechanik 54, 1974), in Prometheus's order. It begins at −0, so that
- * the sum of a single −0 is −0.
- */
-export class SumAccumulator implements PartialAccumulator {
-  readonly #stepsCount: number;
-  readonly #sums: Float64Array;
-  readonly #compensations: Float64Array;
-  readonly #counts: StepCounts;
-
-  constructor(groupsCount: number, stepsCount: number) {
-    this.#stepsCount = stepsCount;
-    this.#sums = new Float64Array(groupsCount * stepsCount).fill(-0);
-    this.#compensations = new Float64Array(groupsCount * stepsCount);
-    this.#counts = new StepCounts(groupsCount, stepsCount);
-  }
-
-  add(group: number, row: Row): void {
-    const first = row.firstPresent;
-    const end = row.endPresent;
-    this.#counts.add(group, row, first, end);
-    const base = group * this.#stepsCount;
-    if (end - first === row.presentCount) {
-      this.#addSpan(base, row.values, first, end);
-      return;
-    }
-    for (let step = first; step < end; step++) {
-      if (row.presence[step] === 1) this.#addSpan(base, row.values, step, step + 1);
-    }
-  }
-
-  #addSpan(base: number, values: Float64Array, first: number, end: number): void {
-    const sums = this.#sums;
-    const compensations = this.#compensations;
-    for (let step = first; step < end; step++) {
-      const at = base + step;
-      const value = values[step] as number;
-      const sum = sums[at] as number;
-      const total = sum + value;
-      const error = Math.abs(sum) >= Math.abs(value) ? sum - total + value : value - total + sum;
-      // An infinite sum needs no compensation.
-      compensations[at] = total === Infinity || total === -Infinity ? 0 : (compensations[at] as number) + error;
-      sums[at] = total;
-    }
-  }
-
-  read(group: number, into: Row): void {
-    this.#counts.read(group, into);
-    const base = group * this.#stepsCount;
-    for (let step = 0; step < into.stepsCount; step++) {
-      into.values[step] = (this.#sums[base + step] as number) + (this.#compensations[base + step] as number);
-    }
-  }
-
-  /** Sums and compensations. */
+  /** A copy of the state of a group that has a value. Throws PARTIAL_INEXACT if states depend on the order of the values. */
   partial(group: number): PartialState {
-    const [from, to] = [group * this.#stepsCount, (group + 1) * this.#stepsCount];
-    return {
-      presence: this.#counts.row(group).presence,
-      columns: [this.#sums.subarray(from, to), this.#compensations.subarray(from, to)],
-    };
-  }
-}
-
-/**
- * The mean: a compensated sum, divided at the end. As in Prometheus, it becomes an incremental mean at steps where the sum overflows.
- */
-export class AverageAccumulator implements PartialAccumulator {
-  readonly #stepsCount: number;
-  readonly #sums: Float64Array;
-  readonly #compensations: Float64Array;
-  readonly #counts: Uint32Array;
-  readonly #isIncremental: Uint8Array;
-
-  constructor(groupsCount: number, stepsCount: number) {
-    this.#stepsCount = stepsCount;
-    this.#sums = new Float64Array(groupsCount * stepsCount);
-    this.#compensations = new Float64Array(groupsCount * stepsCount);
-    this.#counts = new Uint32Array(groupsCount * stepsCount);
-    this.#isIncremental = new Uint8Array(groupsCount * stepsCount);
-  }
-
-  add(group: number, row: Row): void {
-    const sums = this.#sums;
-    const compensations = this.#compensations;
-    const counts = this.#counts;
-    const base = group * this.#stepsCount;
-    for (let step = row.firstPresent, end = row.endPresent; step < end; step++) {
-      if (row.presence[step] === 0) continue;
-      const at = base + step;
-      const value = row.values[step] as number;
-      const count = (counts[at] as number) + 1;
-      counts[at] = count;
-      if (count === 1) {
-        sums[at] = value;
-        continue;
+    const row = (this.#row ??= new Row(this.#stepsCount));
+    this.#readCounts(group, row);
+    const runs = floatRunsOf(row);
+    const counts = this.#fold.sendsCounts ? [gather(runs, row.values)] : [];
+    const firstTile = this.#tiles.firstOf(group);
+    const columns = (firstTile?.slots.columns?.() ?? []).map((_, index) => {
+      for (let tile = firstTile; tile; tile = tile.next) {
+        const column = tile.slots.columns?.()[index] as Float64Array;
+        copyValues(column, tile.base + tile.first, row.values, tile.first, tile.end - tile.first);
       }
-      const sum = sums[at] as number;
-      const total = sum + value;
-      if (this.#isIncremental[at] === 1 || total === Infinity || total === -Infinity) {
-        this.#addIncrementally(at, value, count);
-        continue;
-      }
-      const error = Math.abs(sum) >= Math.abs(value) ? sum - total + value : value - total + sum;
-      compensations[at] = (compensations[at] as number) + error;
-      sums[at] = total;
-    }
-  }
-
-  /** Marks the steps where a sum has overflowed. There, `sums` has the mean of the values so far. */
-  #addIncrementally(at: number, value: number, count: number): void {
-    let mean = this.#sums[at] as number;
-    let compensation = this.#compensations[at] as number;
-    if (this.#isIncremental[at] === 0) {
-      this.#isIncremental[at] = 1;
-      mean /= count - 1;
-      compensation /= count - 1;
-    }
-    const weight = (count - 1) / count;
-    const addition = value / count;
-    const scaled = weight * mean;
-    const total = scaled + addition;
-    if (total === Infinity || total === -Infinity) compensation = 0;
-    else if (Math.abs(scaled) >= Math.abs(addition)) compensation = weight * compensation + (scaled - total + addition);
-    else compensation = weight * compensation + (addition - total + scaled);
-    this.#sums[at] = total;
-    this.#compensations[at] = compensation;
-  }
-
-  read(group: number, into: Row): void {
-    into.clear();
-    const base = group * this.#stepsCount;
-    for (let step = 0; step < into.stepsCount; step++) {
-      const count = this.#counts[base + step] as number;
-      if (count === 0) continue;
-      const sum = this.#sums[base + step] as number;
-      const compensation = this.#compensations[base + step] as number;
-      into.values[step] =
-        this.#isIncremental[base + step] === 1 ? sum + compensation : sum / count + compensation / count;
-      into.presence[step] = 1;
-      into.presentCount++;
-    }
-  }
-
-  /** Sums, compensations and counts. */
-  partial(group: number): PartialState {
-    const [from, to] = [group * this.#stepsCount, (group + 1) * this.#stepsCount];
-    if (this.#isIncremental.subarray(from, to).includes(1)) {
-      throw new TimbalaError('PARTIAL_INEXACT', 'a sum has left the range of finite numbers');
-    }
-    const counts = Float64Array.from(this.#counts.subarray(from, to));
-    return {
-      presence: Uint8Array.from(counts, (count) => (count > 0 ? 1 : 0)),
-      columns: [this.#sums.subarray(from, to), this.#compensations.subarray(from, to), counts],
-    };
+      return gather(runs, row.values);
+    });
+    return { runs, columns: [...columns, ...counts] };
   }
 }
 
-/** `count`, and `group`, which is 1 if a step has any value. */
-export class CountAccumulator implements PartialAccumulator {
-  readonly #counts: StepCounts;
-  readonly #isGroup: boolean;
-
-  constructor(groupsCount: number, stepsCount: number, isGroup: boolean) {
-    this.#counts = new StepCounts(groupsCount, stepsCount);
-    this.#isGroup = isGroup;
-  }
-
-  add(group: number, row: Row): void {
-    this.#counts.add(group, row, row.firstPresent, row.endPresent);
-  }
-
-  read(group: number, into: Row): void {
-    this.#counts.read(group, into);
-    if (this.#isGroup) into.values.fill(1);
-  }
-
-  /** The counts; for `group`, only `presence`. */
-  partial(group: number): PartialState {
-    const { presence, values } = this.#counts.row(group);
-    return { presence, columns: this.#isGroup ? [] : [values] };
-  }
+function countRun({ base, countChanges, end: tileEnd }: SlotsTile, first: number, end: number): void {
+  countChanges[base + first] = (countChanges[base + first] as number) + 1;
+  if (end < tileEnd) countChanges[base + end] = (countChanges[base + end] as number) - 1;
 }
 
-/** `min` and `max`. Of equal values (±0), the first is the result. NaN is the result only if there is no number. */
-export class ExtremeAccumulator implements PartialAccumulator {
-  readonly #stepsCount: number;
-  readonly #values: Float64Array;
-  readonly #presence: Uint8Array;
-  readonly #isMax: boolean;
-
-  constructor(groupsCount: number, stepsCount: number, isMax: boolean) {
-    this.#stepsCount = stepsCount;
-    this.#values = new Float64Array(groupsCount * stepsCount).fill(NaN);
-    this.#presence = new Uint8Array(groupsCount * stepsCount);
-    this.#isMax = isMax;
-  }
-
-  add(group: number, row: Row): void {
-    if (this.#isMax) this.#addMax(group * this.#stepsCount, row);
-    else this.#addMin(group * this.#stepsCount, row);
-  }
-
-  #addMax(base: number, row: Row): void {
-    const values = this.#values;
-    for (let step = row.firstPresent, end = row.endPresent; step < end; step++) {
-      if (row.presence[step] === 0) continue;
-      this.#presence[base + step] = 1;
-      const value = row.values[step] as number;
-      const held = values[base + step] as number;
-      if (held < value || Number.isNaN(held)) values[base + step] = value;
-    }
-  }
-
-  #addMin(base: number, row: Row): void {
-    const values = this.#values;
-    for (let step = row.firstPresent, end = row.endPresent; step < end; step++) {
-      if (row.presence[step] === 0) continue;
-      this.#presence[base + step] = 1;
-      const value = row.values[step] as number;
-      const held = values[base + step] as number;
-      if (held > value || Number.isNaN(held)) values[base + step] = value;
-    }
-  }
-
-  read(group: number, into: Row): void {
-    const base = group * this.#stepsCount;
-    into.clear();
-    for (let step = 0; step < into.stepsCount; step++) {
-      if (this.#presence[base + step] === 0) continue;
-      into.values[step] = this.#values[base + step] as number;
-      into.presence[step] = 1;
-      into.presentCount++;
-    }
-  }
-
-  /** The extremes. */
-  partial(group: number): PartialState {
-    const [from, to] = [group * this.#stepsCount, (group + 1) * this.#stepsCount];
-    return { presence: this.#presence.subarray(from, to), columns: [this.#values.subarray(from, to)] };
-  }
-}
-
-/** `stdvar` and `stddev` by Welford's method without compensation, as in Prometheus. */
-export class VarianceAccumulator implements Accumulator {
-  readonly #stepsCount: number;
-  readonly #means: Float64Array;
-  readonly #squares: Float64Array;
-  readonly #counts: Uint32Array;
-  readonly #isDeviation: boolean;
-
-  constructor(groupsCount: number, stepsCount: number, isDeviation: boolean) {
-    this.#stepsCount = stepsCount;
-    this.#means = new Float64Array(groupsCount * stepsCount);
-    this.#squares = new Float64Array(groupsCount * stepsCount);
-    this.#counts = new Uint32Array(groupsCount * stepsCount);
-    this.#isDeviation = isDeviation;
-  }
-
-  add(group: number, row: Row): void {
-    const base = group * this.#stepsCount;
-    for (let step = row.firstPresent, end = row.endPresent; step < end; step++) {
-      if (row.presence[step] === 0) continue;
-      const at = base + step;
-      const value = row.values[step] as number;
-      const count = (this.#counts[at] as number) + 1;
-      this.#counts[at] = count;
-      if (count === 1) {
-        this.#means[at] = value;
-        this.#squares[at] = Number.isFinite(value) ? 0 : NaN;
-        continue;
-      }
-      const delta = value - (this.#means[at] as number);
-      const mean = (this.#means[at] as number) + delta / count;
-      this.#means[at] = mean;
-      this.#squares[at] = (this.#squares[at] as number) + delta * (value - mean);
-    }
-  }
-
-  read(group: number, into: Row): void {
-    const base = group * this.#stepsCount;
-    into.clear();
-    for (let step = 0; step < into.stepsCount; step++) {
-      const count = this.#counts[base + step] as number;
-      if (count === 0) continue;
-      const variance = (this.#squares[base + step] as number) / count;
-      into.values[step] = this.#isDeviation ? Math.sqrt(variance) : variance;
-      into.presence[step] = 1;
-      into.presentCount++;
-    }
+function countMarked({ base, countChanges, first, end }: SlotsTile, presence: Uint8Array): void {
+  for (let step = first, before = 0; step < end; step++) {
+    const present = presence[step] as number;
+    countChanges[base + step] = (countChanges[base + step] as number) + present - before;
+    before = present;
   }
 }

@@ -1,18 +1,10 @@
 // Aggregations with one output series for each group. Only the groups are kept in memory, and not the input.
-import { present, unreachable } from '../../base/index.ts';
+import { present } from '../../base/index.ts';
 import type { Labels } from '../../model/index.ts';
 import type { AggregationOperator as Operator } from '../parse/ast.ts';
 import type { AggregationNode } from '../plan/plan-node.ts';
-import {
-  type Accumulator,
-  accumulatorBytes,
-  AverageAccumulator,
-  CountAccumulator,
-  ExtremeAccumulator,
-  type PartialAccumulator,
-  SumAccumulator,
-  VarianceAccumulator,
-} from './accumulators.ts';
+import { type Accumulator, FoldAccumulator } from './accumulators.ts';
+import { folds } from './folds.ts';
 import type { AnnotationSite } from '../annotations.ts';
 import { messages } from '../histograms/index.ts';
 import { type Grouping, groupSeries } from './grouping.ts';
@@ -69,7 +61,6 @@ export class Folding<A extends Accumulator, S extends OutputSeries> {
     this.#input = input;
     this.#groups = groupSeries(input.series, node.grouping, node.without);
     const { length } = this.#groups.groups;
-    evaluation.control.addBytes(accumulatorBytes * length * stepsCount);
     this.#accumulator = makeAccumulator(length);
     this.#dropsName = new Uint8Array(length);
     this.#row = new Row(stepsCount);
@@ -122,7 +113,6 @@ export class Folding<A extends Accumulator, S extends OutputSeries> {
     }));
     const read = (index: number, into: Row): void => {
       const { group } = present(groups[index], 'group');
-      into.histograms = undefined;
       this.#accumulator.read(group, into);
       this.#histograms.read(group, into);
     };
@@ -151,47 +141,11 @@ export function aggregate(
   stepsCount: number,
   evaluation: Evaluation,
 ): VectorOperator {
+  const { operator } = node;
   const make = (groupsCount: number): Accumulator =>
-    accumulatorOf(node.operator, groupsCount, stepsCount, quantiles, evaluation);
+    operator === 'quantile'
+      ? new QuantileAccumulator(groupsCount, present(quantiles, 'quantiles'), evaluation.control)
+      : new FoldAccumulator(folds[operator], groupsCount, stepsCount, evaluation.control);
   const { groups, read } = fold(node, input, make, stepsCount, evaluation);
   return { series: groups, hasEffects: false, read };
-}
-
-function accumulatorOf(
-  operator: FoldingOperator,
-  groupsCount: number,
-  stepsCount: number,
-  quantiles: Float64Array | undefined,
-  { control }: Evaluation,
-): Accumulator {
-  switch (operator) {
-    case 'stddev':
-    case 'stdvar':
-      return new VarianceAccumulator(groupsCount, stepsCount, operator === 'stddev');
-    case 'quantile':
-      return new QuantileAccumulator(groupsCount, quantiles ?? new Float64Array(stepsCount).fill(NaN), control);
-    default:
-      return partialAccumulatorOf(operator, groupsCount, stepsCount);
-  }
-}
-
-export function partialAccumulatorOf(
-  operator: PartialOperator,
-  groupsCount: number,
-  stepsCount: number,
-): PartialAccumulator {
-  switch (operator) {
-    case 'sum':
-      return new SumAccumulator(groupsCount, stepsCount);
-    case 'avg':
-      return new AverageAccumulator(groupsCount, stepsCount);
-    case 'count':
-    case 'group':
-      return new CountAccumulator(groupsCount, stepsCount, operator === 'group');
-    case 'min':
-    case 'max':
-      return new ExtremeAccumulator(groupsCount, stepsCount, operator === 'max');
-    default:
-      return unreachable(operator);
-  }
 }

@@ -35,11 +35,12 @@ import { buildInfo } from './info.ts';
 import { InstantSelectorOperator } from './instant-selector.ts';
 import { joinLabels, replaceLabels } from './label-functions.ts';
 import { HistogramFunctionOperator, withoutHistograms, withoutValues } from './histogram-function.ts';
-import { type OutputSeries, Row, RowsOperator, type VectorOperator } from './operator.ts';
+import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import { RangeFunctionOperator } from './range-function.ts';
 import { rowFunction } from './row-functions.ts';
 import { dropNames, renamed } from './series-naming.ts';
 import { sortByLabels, sortByValue } from './sort.ts';
+import { RowsOperator } from './packed-row.ts';
 
 export function buildCall(node: CallNode, grid: Grid, context: BuildContext): VectorOperator {
   if (node.arguments.some(isRange)) return buildRangeCall(node, grid, context);
@@ -100,10 +101,7 @@ function scalarArguments(node: CallNode, grid: Grid, context: BuildContext): Flo
 }
 
 function singleSeries(values: Float64Array): VectorOperator {
-  const row = new Row(values.length);
-  row.values.set(values);
-  row.markFull();
-  return new RowsOperator([{ labels: Labels.empty, dropsName: false }], [row]);
+  return new RowsOperator([{ labels: Labels.empty, dropsName: false }], [{ runs: [0, values.length], values }]);
 }
 
 function buildConstantVector(node: CallNode, grid: Grid, context: BuildContext): VectorOperator {
@@ -167,18 +165,18 @@ function buildLabelReplace(node: CallNode, grid: Grid, context: BuildContext): V
     source: stringArgument(node, 3),
     pattern: stringArgument(node, 4),
   };
-  return replaceLabels(vectorArgument(node, 0, grid, context), options, grid.stepsCount);
+  return replaceLabels(vectorArgument(node, 0, grid, context), options, grid.stepsCount, context.evaluation.control);
 }
 
 function buildLabelJoin(node: CallNode, grid: Grid, context: BuildContext): VectorOperator {
   const sources = node.arguments.slice(3).map((_, index) => stringArgument(node, 3 + index));
   const options = { destination: stringArgument(node, 1), separator: stringArgument(node, 2), sources };
-  return joinLabels(vectorArgument(node, 0, grid, context), options, grid.stepsCount);
+  return joinLabels(vectorArgument(node, 0, grid, context), options, grid.stepsCount, context.evaluation.control);
 }
 
 function buildSort(node: CallNode, grid: Grid, context: BuildContext, descending: boolean): VectorOperator {
   const input = vectorArgument(node, 0, grid, context);
-  if (grid.isInstant) return sortByValue(input, descending, context.evaluation);
+  if (grid.isInstant) return sortByValue(input, descending, context.evaluation.control);
   context.evaluation.annotations.siteAt(node.position.start).sortInRangeQuery();
   return withoutHistograms(input);
 }
@@ -187,7 +185,7 @@ function buildSortByLabel(node: CallNode, grid: Grid, context: BuildContext, des
   const input = vectorArgument(node, 0, grid, context);
   const names = node.arguments.slice(1).map((_, index) => stringArgument(node, 1 + index));
   if (!grid.isInstant) context.evaluation.annotations.siteAt(node.position.start).sortInRangeQuery();
-  return sortByLabels(input, names, descending);
+  return sortByLabels(input, names, descending, context.evaluation.control);
 }
 
 function buildHistogramQuantile(node: CallNode, grid: Grid, context: BuildContext): VectorOperator {

@@ -16,7 +16,7 @@ import { fillSides } from './fill-sides.ts';
 import { NegationOperator } from './float-function.ts';
 import { InstantSelectorOperator } from './instant-selector.ts';
 import { LimitRatioOperator } from './limit-ratio.ts';
-import { Row, RowsOperator, type VectorOperator } from './operator.ts';
+import { Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
 import { selectK } from './select-k.ts';
 import { isLabelName, mergeDuplicates } from './series-naming.ts';
@@ -24,6 +24,8 @@ import { SetOperationOperator } from './set-operations.ts';
 import { StepInvariantOperator } from './step-invariant.ts';
 import { VectorMatchingOperator } from './vector-matching.ts';
 import { VectorScalarOperator } from './vector-scalar.ts';
+import { RowsOperator } from './packed-row.ts';
+import { WorkMeter } from './work-meter.ts';
 
 /** The number of rows that an operator may need for its own work. If it needs more, it counts their memory itself. */
 const workingRowsMax = 2;
@@ -42,7 +44,13 @@ export function buildVector(node: PlanNode, grid: Grid, context: BuildContext): 
 function buildUnwatched(node: PlanNode, grid: Grid, context: BuildContext): VectorOperator {
   const operator = buildUncounted(node, grid, context);
   context.evaluation.control.addBytes(seriesBytes * operator.series.length);
-  return operator;
+  // Loops that read series rely on this check: rows that an operator has kept do not come from the storage, which has its own.
+  const work = new WorkMeter(context.evaluation.control);
+  const read = (index: number, row: Row): void => {
+    work.addSeries(row.stepsCount);
+    operator.read(index, row);
+  };
+  return { series: operator.series, hasEffects: operator.hasEffects, read };
 }
 
 function buildUncounted(node: PlanNode, grid: Grid, context: BuildContext): VectorOperator {
@@ -94,7 +102,8 @@ function buildBinary(node: BinaryNode, grid: Grid, context: BuildContext): Vecto
   const right = buildVector(node.right, grid, context);
   const matched = { ...node, matching: node.matching ?? matchOnAllLabels };
   // `or` keeps all series without a partner, so the explanation need not list them.
-  if (node.operator !== 'or') evaluation.explanation?.noteMatching(left.series, right.series, matched.matching);
+  if (node.operator !== 'or')
+    evaluation.explanation?.noteMatching(left.series, right.series, matched.matching, evaluation.control);
   if (isSetOperator(node.operator)) return new SetOperationOperator(matched, { left, right }, stepsCount, evaluation);
   const sides = matched.matching.fill ? fillSides(matched, { left, right }, stepsCount, evaluation) : { left, right };
   return new VectorMatchingOperator(matched, sides, stepsCount, evaluation);

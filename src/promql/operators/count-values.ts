@@ -5,69 +5,56 @@ import { histogramLabel } from '../histograms/index.ts';
 import { formatFloat } from '../numbers/index.ts';
 import type { AggregationNode } from '../plan/plan-node.ts';
 import { groupLabels } from './grouping.ts';
-import { type OutputSeries, Row, RowsOperator, type VectorOperator } from './operator.ts';
+import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
+import { FoldAccumulator } from './accumulators.ts';
+import { folds } from './folds.ts';
+import { WorkMeter } from './work-meter.ts';
+
+/** The approximate memory of the labels of a value. There may be as many values as samples. */
+const labelsBytes = 512;
 
 export function countValues(
   node: AggregationNode,
   input: VectorOperator,
   labelName: string,
   stepsCount: number,
-  evaluation: Evaluation,
+  { control }: Evaluation,
 ): VectorOperator {
   const grouping = groupLabels(node.without ? node.grouping : [...node.grouping, labelName], node.without);
-  const counts = new CountsByLabels(stepsCount, evaluation);
+  const counts = new FoldAccumulator(folds.count, input.series.length * stepsCount, stepsCount, control);
+  const series: OutputSeries[] = [];
+  const groupByKey = new Map<string, number>();
+  const work = new WorkMeter(control);
+  const groupOf = (inputLabels: Labels, value: string): number => {
+    work.addSeries();
+    const labels = grouping.of(inputLabels.with(labelName, value));
+    let group = groupByKey.get(labels.key());
+    if (group === undefined) {
+      control.addBytes(labelsBytes);
+      group = series.push({ labels, dropsName: false }) - 1;
+      groupByKey.set(labels.key(), group);
+    }
+    return group;
+  };
   const row = new Row(stepsCount);
+  const { values, presence } = row;
   for (const [index, { labels }] of input.series.entries()) {
     input.read(index, row);
-    // Most series repeat a few values. So the row of each value is looked up only once per series.
-    const rowByValue = new Map<number, Row>();
     for (const [step, histogram] of row.histograms?.entries() ?? []) {
-      if (histogram) countAt(step, counts.rowOf(grouping.of(labels.with(labelName, histogramLabel(histogram)))));
+      if (histogram) counts.count(groupOf(labels, histogramLabel(histogram)), step);
     }
+    // Most series repeat a few values. So the group of each value is looked up only once per series.
+    const groupByValue = new Map<number | '-0', number>();
     for (let step = 0; step < stepsCount; step++) {
-      if (row.presence[step] === 0) continue;
-      const value = row.values[step] as number;
-      let counted = value === 0 ? undefined : rowByValue.get(value); // a Map cannot distinguish 0 and -0
-      if (!counted) {
-        counted = counts.rowOf(grouping.of(labels.with(labelName, formatFloat(value))));
-        rowByValue.set(value, counted);
-      }
-      countAt(step, counted);
+      if (presence[step] === 0) continue;
+      const value = values[step] as number;
+      // A Map cannot distinguish 0 and -0.
+      const key = Object.is(value, -0) ? '-0' : value;
+      let group = groupByValue.get(key);
+      if (group === undefined) groupByValue.set(key, (group = groupOf(labels, formatFloat(value))));
+      counts.count(group, step);
     }
   }
-  return new RowsOperator(counts.series, counts.rows);
-}
-
-function countAt(step: number, row: Row): void {
-  row.presentCount += 1 - (row.presence[step] as number);
-  row.values[step] = row.presence[step] === 1 ? (row.values[step] as number) + 1 : 1;
-  row.presence[step] = 1;
-}
-
-/** The approximate memory of the labels of a value. There may be as many values as samples. */
-const labelsBytes = 512;
-
-class CountsByLabels {
-  readonly series: OutputSeries[] = [];
-  readonly rows: Row[] = [];
-  readonly #byKey = new Map<string, Row>();
-  readonly #stepsCount: number;
-  readonly #evaluation: Evaluation;
-
-  constructor(stepsCount: number, evaluation: Evaluation) {
-    this.#stepsCount = stepsCount;
-    this.#evaluation = evaluation;
-  }
-
-  rowOf(labels: Labels): Row {
-    const known = this.#byKey.get(labels.key());
-    if (known) return known;
-    this.#evaluation.control.addBytes(Row.bytes(this.#stepsCount) + labelsBytes);
-    const row = new Row(this.#stepsCount);
-    this.#byKey.set(labels.key(), row);
-    this.series.push({ labels, dropsName: false });
-    this.rows.push(row);
-    return row;
-  }
+  return { series, hasEffects: false, read: (group, into) => counts.read(group, into) };
 }

@@ -1,12 +1,10 @@
-// The state that all operators of one query share, and rows that count towards its memory.
+// The state that all operators of one query share.
 import { Annotations } from '../annotations.ts';
 import { Explanation } from '../explanation.ts';
 import type { GrowthKernel } from '../histograms/index.ts';
 import type { QueryControl } from '../queryable.ts';
 import type { QueryStats } from '../result.ts';
-import { stepsBytes } from './histogram-steps.ts';
 import { LoadedSeries } from './loaded-series.ts';
-import { Row, type VectorOperator } from './operator.ts';
 
 export interface Evaluation {
   readonly lookbackDeltaMs: number;
@@ -42,18 +40,4 @@ export function newEvaluation(
   const loaded = new LoadedSeries(of.control, stats);
   const known = { usesStartTimestamps: false, mayHaveHistograms: false, ...of };
   return { ...known, annotations: new Annotations(), stats, loaded, explanation };
-}
-
-/** Reads a series into a new row, and counts its memory. */
-export function keepRow(operator: VectorOperator, index: number, stepsCount: number, { control }: Evaluation): Row {
-  control.addBytes(Row.bytes(stepsCount));
-  const row = new Row(stepsCount);
-  operator.read(index, row);
-  if (row.histograms) control.addBytes(stepsBytes(row.histograms));
-  return row;
-}
-
-/** Reads all series of an operator into new rows. */
-export function readAll(operator: VectorOperator, stepsCount: number, evaluation: Evaluation): Row[] {
-  return operator.series.map((_, index) => keepRow(operator, index, stepsCount, evaluation));
 }

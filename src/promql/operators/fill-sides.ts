@@ -8,6 +8,7 @@ import { isComparison } from '../functions/binary-kernels.ts';
 import { matchedLabels, matchGroups } from './matching-signature.ts';
 import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
+import { WorkMeter } from './work-meter.ts';
 
 type SideName = 'left' | 'right';
 type Sides = Readonly<Record<SideName, VectorOperator>>;
@@ -28,8 +29,9 @@ export function fillSides(
     ? { ...operands, [one]: new RememberedRow(operands[one], stepsCount, evaluation) }
     : operands;
   const losesName = !isComparison(operator) || (returnsBool && !evaluation.delayedNameRemoval);
-  const groups = matchGroups(sides.left.series, sides.right.series, matching);
+  const groups = matchGroups(sides.left.series, sides.right.series, matching, evaluation.control);
   const signature = matchedLabels(matching);
+  const work = new WorkMeter(evaluation.control);
 
   const filled = (name: SideName): VectorOperator => {
     const value = fill?.[name];
@@ -37,6 +39,7 @@ export function fillSides(
     const otherName = name === 'left' ? 'right' : 'left';
     const other = sides[otherName];
     const gaps = groups.flatMap(({ [name]: members, [otherName]: partners }): Gap[] => {
+      work.addSeries();
       const [first] = partners;
       if (first === undefined) return [];
       return [{ members, partners, labels: signature.of((other.series[first] as OutputSeries).labels) }];

@@ -3,15 +3,17 @@
 import type { AnnotationSite } from '../annotations.ts';
 import { type FloatHistogram, histogramBytes, HistogramTotal, messages } from '../histograms/index.ts';
 import type { QueryControl } from '../queryable.ts';
-import { orNone } from './histogram-steps.ts';
-import type { HistogramSteps, Row } from './operator.ts';
+import { stepEntryBytes, unpackHistograms } from './histogram-steps.ts';
+import type { Row } from './operator.ts';
+import { floatRunsOf } from './packed-row.ts';
+import { stepsIn } from './runs.ts';
 
 interface Group {
   /** By step. 'other-buckets': the group has exponential and custom buckets, so there is no result. 'after-float': a float came first. */
-  readonly totals: (HistogramTotal | 'other-buckets' | 'after-float' | undefined)[];
-  /** By step, 1 if there was a float. */
-  readonly hasFloat: Uint8Array;
-  results: HistogramSteps | undefined;
+  readonly totals: Map<number, HistogramTotal | 'other-buckets' | 'after-float'>;
+  /** The steps at which there was a float. */
+  readonly floatSteps: Set<number>;
+  readonly results: Map<number, FloatHistogram>;
 }
 
 export class HistogramGroups {
@@ -35,48 +37,52 @@ export class HistogramGroups {
   add(group: number, row: Row, metricName: string, before?: Row): void {
     let held = this.#groups.get(group);
     if (!held) {
-      const hasFloat = before?.presence.slice() ?? new Uint8Array(row.stepsCount);
-      held = { totals: Array<undefined>(row.stepsCount).fill(undefined), hasFloat, results: undefined };
+      held = { totals: new Map(), floatSteps: new Set(), results: new Map() };
       this.#groups.set(group, held);
     }
+    if (before) this.#addFloats(held, before);
+    this.#addFloats(held, row);
     for (let step = 0; step < row.stepsCount; step++) {
-      if (held.totals[step] === 'other-buckets') continue;
       const histogram = row.histograms?.[step];
       if (histogram) this.#addHistogram(held, step, histogram, metricName);
-      else if (row.presence[step] === 1) held.hasFloat[step] = 1;
     }
   }
 
+  #addFloats({ totals, floatSteps }: Group, row: Row): void {
+    if (row.presentCount === 0) return;
+    const { size } = floatSteps;
+    for (const step of stepsIn(floatRunsOf(row))) if (totals.get(step) !== 'other-buckets') floatSteps.add(step);
+    this.#control.addBytes(stepEntryBytes * (floatSteps.size - size));
+  }
+
   #addHistogram(group: Group, step: number, histogram: FloatHistogram, metricName: string): void {
-    const total = group.totals[step];
+    const total = group.totals.get(step);
     if (total === undefined) {
       // The total, and its rounding errors.
-      this.#control.addBytes(2 * histogramBytes(histogram));
-      group.totals[step] = group.hasFloat[step] === 1 ? 'after-float' : new HistogramTotal(histogram, this.#isMean);
+      this.#control.addBytes(stepEntryBytes + 2 * histogramBytes(histogram));
+      group.totals.set(step, group.floatSteps.has(step) ? 'after-float' : new HistogramTotal(histogram, this.#isMean));
     }
     if (!(total instanceof HistogramTotal)) return;
     const added = total.add(histogram);
     if (!added) {
       this.#site.tell(messages.mixedBuckets(metricName));
-      group.totals[step] = 'other-buckets';
+      group.totals.set(step, 'other-buckets');
     } else if (added.hasOtherBounds) this.#site.tell(messages.otherBounds('aggregation'));
   }
 
   /** To be called when all rows have been added. */
   finish(): void {
-    for (const group of this.#groups.values()) {
-      group.results = orNone(
-        group.totals.map((total, step) => {
-          if (total === undefined) return undefined;
-          if (group.hasFloat[step] === 1) {
-            this.#site.tell(messages.mixedAggregation);
-            return undefined;
-          }
-          if (!(total instanceof HistogramTotal)) return undefined;
+    for (const { totals, floatSteps, results } of this.#groups.values()) {
+      this.#control.check();
+      // Annotations are in the order of their steps.
+      for (const step of [...totals.keys()].sort((a, b) => a - b)) {
+        const total = totals.get(step);
+        if (floatSteps.has(step)) this.#site.tell(messages.mixedAggregation);
+        else if (total instanceof HistogramTotal) {
           if (total.hasResetConflict) this.#site.tell(messages.resetConflict('aggregation'));
-          return total.read();
-        }),
-      );
+          results.set(step, total.read());
+        }
+      }
     }
   }
 
@@ -84,11 +90,11 @@ export class HistogramGroups {
   read(group: number, into: Row): void {
     const held = this.#groups.get(group);
     if (!held) return;
-    for (const [step, total] of held.totals.entries()) {
-      if (total === undefined || into.presence[step] === 0) continue;
+    for (const step of held.totals.keys()) {
+      if (into.presence[step] === 0) continue;
       into.presence[step] = 0;
       into.presentCount--;
     }
-    into.histograms = held.results;
+    into.histograms = unpackHistograms(held.results, into.stepsCount);
   }
 }

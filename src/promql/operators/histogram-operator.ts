@@ -6,6 +6,7 @@ import { type FloatHistogram, messages } from '../histograms/index.ts';
 import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
 import { dropNames } from './series-naming.ts';
+import { WorkMeter } from './work-meter.ts';
 
 const bucketLabel = 'le';
 
@@ -60,7 +61,7 @@ export class HistogramOperator implements VectorOperator {
     this.#compute = compute;
     this.#site = site;
     this.#evaluation = evaluation;
-    this.#inputs = groupBuckets(input.series);
+    this.#inputs = groupBuckets(input.series, new WorkMeter(evaluation.control));
     this.series = dropNames(
       this.#inputs.map(({ series }) => series),
       evaluation,
@@ -119,9 +120,10 @@ export class HistogramOperator implements VectorOperator {
   }
 }
 
-function groupBuckets(series: readonly OutputSeries[]): Inputs[] {
+function groupBuckets(series: readonly OutputSeries[], work: WorkMeter): Inputs[] {
   const byKey = new Map<string, Inputs>();
   for (const [index, { labels, dropsName }] of series.entries()) {
+    work.addSeries();
     const upperBound = parseBound(labels.get(bucketLabel));
     const isBucket = !Number.isNaN(upperBound);
     const own = isBucket ? labels.without(bucketLabel) : labels;

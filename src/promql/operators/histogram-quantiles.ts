@@ -12,6 +12,7 @@ import { keepWhere } from './binary-combine.ts';
 import { HistogramOperator, type OfEitherKind } from './histogram-operator.ts';
 import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
+import { WorkMeter } from './work-meter.ts';
 
 export function buildHistogramQuantiles(node: CallNode, grid: Grid, context: BuildContext): VectorOperator {
   const [vector, label, ...scalars] = node.arguments as [PlanNode, PlanNode, ...PlanNode[]];
@@ -53,8 +54,8 @@ interface QuantilesOptions {
 interface Result extends OutputSeries {
   readonly histogram: number;
   readonly argument: number;
-  /** 1 at steps where the argument has the φ of the label. Undefined: all steps. */
-  readonly mask: Uint8Array | undefined;
+  /** Returns 1 at steps where the argument has the φ of the label. Undefined: all steps. */
+  readonly mask: (() => Uint8Array) | undefined;
 }
 
 class HistogramQuantilesOperator implements VectorOperator {
@@ -91,7 +92,7 @@ class HistogramQuantilesOperator implements VectorOperator {
       },
     };
     this.#histograms = new HistogramOperator(input, compute, { stepsCount: grid.stepsCount, site }, evaluation);
-    this.series = resultsOf(this.#histograms.series, options);
+    this.series = resultsOf(this.#histograms.series, options, new WorkMeter(evaluation.control));
   }
 
   read(index: number, row: Row): void {
@@ -103,28 +104,29 @@ class HistogramQuantilesOperator implements VectorOperator {
     }
     row.copyFrom(first);
     row.values.set((this.#rows[argument] as Row).values);
-    if (mask) keepWhere(mask, row);
+    if (mask) keepWhere(mask(), row);
   }
 }
 
 /** Each φ of an argument becomes a series. Usually φ is a constant, so there is one series for each argument. */
-function resultsOf(histograms: readonly OutputSeries[], { quantiles, labelName }: QuantilesOptions): Result[] {
+function resultsOf(
+  histograms: readonly OutputSeries[],
+  { quantiles, labelName }: QuantilesOptions,
+  work: WorkMeter,
+): Result[] {
   const kinds = quantiles.flatMap((ofSteps, argument) => {
     const different = [...new Set(ofSteps)];
     return different.map((quantile) => ({
       argument,
       value: openMetricsText(quantile),
-      mask: different.length > 1 ? Uint8Array.from(ofSteps, (each) => Number(isSame(each, quantile))) : undefined,
+      mask: different.length > 1 ? () => Uint8Array.from(ofSteps, (each) => Number(isSame(each, quantile))) : undefined,
     }));
   });
   return histograms.flatMap(({ labels, dropsName }, histogram) =>
-    kinds.map(({ argument, value, mask }) => ({
-      labels: labels.with(labelName, value),
-      dropsName,
-      histogram,
-      argument,
-      mask,
-    })),
+    kinds.map(({ argument, value, mask }) => {
+      work.addSeries();
+      return { labels: labels.with(labelName, value), dropsName, histogram, argument, mask };
+    }),
   );
 }
 

@@ -34,7 +34,29 @@ export function addPresence(presence: Uint8Array, row: Row): void {
   for (const [step, histogram] of row.histograms?.entries() ?? []) if (histogram) presence[step] = 1;
 }
 
-/** Memory of the histograms, for QueryControl.addBytes. */
-export function stepsBytes(steps: HistogramSteps): number {
-  return steps.reduce((bytes, histogram) => bytes + 8 + (histogram ? histogramBytes(histogram) : 0), 0);
+/** Histograms by step, without room for the other steps. */
+export type PackedHistograms = ReadonlyMap<number, FloatHistogram>;
+
+export function packHistograms(steps: HistogramSteps): PackedHistograms {
+  const packed = new Map<number, FloatHistogram>();
+  steps.forEach((histogram, step) => histogram && packed.set(step, histogram));
+  return packed;
+}
+
+/** Undefined if there is none. */
+export function unpackHistograms(packed: PackedHistograms, stepsCount: number): HistogramSteps | undefined {
+  if (packed.size === 0) return undefined;
+  const steps = Array<FloatHistogram | undefined>(stepsCount).fill(undefined);
+  for (const [step, histogram] of packed) steps[step] = histogram;
+  return steps;
+}
+
+/** The approximate memory of an entry in a Map or Set of steps. */
+export const stepEntryBytes = 32;
+
+/** For QueryControl.addBytes. */
+export function histogramsBytes(packed: PackedHistograms): number {
+  let bytes = 0;
+  for (const histogram of packed.values()) bytes += stepEntryBytes + histogramBytes(histogram);
+  return bytes;
 }

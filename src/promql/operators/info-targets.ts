@@ -8,6 +8,7 @@ import { LabelSubset } from './label-subset.ts';
 import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
 import { bracedLabels } from './vector-matching.ts';
+import { WorkMeter } from './work-meter.ts';
 
 /** Two series of one metric whose newest samples have the same timestamp, which is an error. */
 export interface Tie {
@@ -21,7 +22,24 @@ export interface TargetState {
   readonly tie: Tie | undefined;
 }
 
+/** The steps from `first` to before `end`, at which a target is in one state. */
+interface Period {
+  readonly first: number;
+  readonly end: number;
+  /** An index into `states`. */
+  readonly state: number;
+}
+
+const periodBytes = 56;
+
 export interface InfoTarget {
+  readonly states: readonly TargetState[];
+  /** In order; together they have all steps. */
+  readonly periods: readonly Period[];
+}
+
+/** A target while its metrics are read. */
+interface TargetSteps {
   readonly states: readonly TargetState[];
   /** By step: an index into `states`. */
   readonly stateAt: Int32Array;
@@ -50,7 +68,9 @@ export class InfoTargets {
     this.#infos = infos;
     this.#stepsCount = stepsCount;
     this.#evaluation = evaluation;
+    const work = new WorkMeter(evaluation.control);
     for (const [index, { labels }] of infos.series.entries()) {
+      work.addSeries();
       const identity = this.#identity.keyOf(labels);
       let metrics = this.#series.get(identity);
       if (!metrics) this.#series.set(identity, (metrics = new Map()));
@@ -76,10 +96,17 @@ export class InfoTargets {
   #read(metrics: readonly (readonly number[])[]): InfoTarget {
     const { control } = this.#evaluation;
     control.check();
-    control.addBytes(Int32Array.BYTES_PER_ELEMENT * this.#stepsCount);
-    let target: InfoTarget = { states: [{ infos: [], tie: undefined }], stateAt: new Int32Array(this.#stepsCount) };
+    let target: TargetSteps = { states: [{ infos: [], tie: undefined }], stateAt: new Int32Array(this.#stepsCount) };
     for (const members of metrics) target = this.#joined(target, this.#newestOf(members));
-    return target;
+    const { states, stateAt } = target;
+    const periods: Period[] = [];
+    for (let first = 0, end = 1; end <= stateAt.length; end++) {
+      if (end < stateAt.length && stateAt[end] === stateAt[first]) continue;
+      periods.push({ first, end, state: stateAt[first] as number });
+      first = end;
+    }
+    control.addBytes(periodBytes * periods.length);
+    return { states, periods };
   }
 
   #newestOf(members: readonly number[]): Newest {
@@ -112,7 +139,7 @@ export class InfoTargets {
   }
 
   /** The target with another metric. */
-  #joined({ states, stateAt }: InfoTarget, { at, ties }: Newest): InfoTarget {
+  #joined({ states, stateAt }: TargetSteps, { at, ties }: Newest): TargetSteps {
     const joinedStates: TargetState[] = [];
     const indexByKey = new Map<string, number>();
     const indexOf = (state: number, newest: number): number => {

@@ -12,6 +12,7 @@ import { metadataLabels } from './label-subset.ts';
 import { type OutputSeries, readForEffects, Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
 import { bracedLabels } from './vector-matching.ts';
+import { checking } from './work-meter.ts';
 
 /** `node` must have the arguments that plan/info-selector.ts makes. */
 export function buildInfo(node: CallNode, grid: Grid, context: BuildContext): VectorOperator {
@@ -92,7 +93,7 @@ class InfoOperator implements VectorOperator {
     this.#row = new Row(stepsCount);
     this.hasEffects = input.hasEffects;
     const targets = new InfoTargets(infos, stepsCount, evaluation);
-    this.series = input.series.flatMap((_, index) => this.#resultsOf(index, targets));
+    this.series = input.series.flatMap(checking(evaluation.control, (_, index) => this.#resultsOf(index, targets)));
     if (this.#failure) throw executionError(this.#failure.text);
     const needed = new Set(this.series.map(({ inputIndex }) => inputIndex));
     readForEffects(input, (index) => needed.has(index), this.#row);
@@ -103,10 +104,9 @@ class InfoOperator implements VectorOperator {
     this.#input.read(inputIndex, row);
     if (!when) return;
     const { target, isMarked } = when;
-    keepWhere(
-      Uint8Array.from(target.stateAt, (state) => isMarked[state] as number),
-      row,
-    );
+    const mask = new Uint8Array(row.stepsCount);
+    for (const { first, end, state } of target.periods) if (isMarked[state] === 1) mask.fill(1, first, end);
+    keepWhere(mask, row);
   }
 
   #resultsOf(inputIndex: number, targets: InfoTargets): Result[] {
@@ -137,8 +137,10 @@ class InfoOperator implements VectorOperator {
   }
 
   /** Notes the error at the first step where the series has a value. Prometheus reports this one, because it evaluates step by step. */
-  #noteFirst(problems: ReadonlyMap<number, string | Tie>, { stateAt }: InfoTarget, inputIndex: number): void {
+  #noteFirst(problems: ReadonlyMap<number, string | Tie>, { periods }: InfoTarget, inputIndex: number): void {
     this.#input.read(inputIndex, this.#row);
+    const stateAt = new Int32Array(this.#row.stepsCount);
+    for (const { first, end, state } of periods) stateAt.fill(state, first, end);
     const step = stateAt.findIndex((state, at) => this.#row.has(at) && problems.has(state));
     if (step < 0 || (this.#failure && this.#failure.step <= step)) return;
     const problem = problems.get(stateAt[step] as number) as string | Tie;

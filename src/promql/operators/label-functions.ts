@@ -5,6 +5,8 @@ import { labelReplace } from '../functions/index.ts';
 import { executionError } from './errors.ts';
 import type { OutputSeries, VectorOperator } from './operator.ts';
 import { isLabelName, mergeDuplicates, renamed } from './series-naming.ts';
+import type { QueryControl } from '../queryable.ts';
+import { checking } from './work-meter.ts';
 
 export interface LabelReplacement {
   readonly destination: string;
@@ -13,12 +15,19 @@ export interface LabelReplacement {
   readonly pattern: string;
 }
 
-export function replaceLabels(input: VectorOperator, options: LabelReplacement, stepsCount: number): VectorOperator {
+export function replaceLabels(
+  input: VectorOperator,
+  options: LabelReplacement,
+  stepsCount: number,
+  control: QueryControl,
+): VectorOperator {
   const { destination, replacement, source, pattern } = options;
   const regex = compilePattern(pattern);
   requireLabelName(destination, 'destination', 'label_replace');
-  const series = input.series.map((each) =>
-    withLabels(each, labelReplace(each.labels, destination, replacement, source, regex), destination),
+  const series = input.series.map(
+    checking(control, (each) =>
+      withLabels(each, labelReplace(each.labels, destination, replacement, source, regex), destination),
+    ),
   );
   return mergeDuplicates(renamed(input, series), stepsCount);
 }
@@ -37,14 +46,21 @@ export interface LabelJoin {
   readonly sources: readonly string[];
 }
 
-export function joinLabels(input: VectorOperator, options: LabelJoin, stepsCount: number): VectorOperator {
+export function joinLabels(
+  input: VectorOperator,
+  options: LabelJoin,
+  stepsCount: number,
+  control: QueryControl,
+): VectorOperator {
   const { destination, separator, sources } = options;
   for (const source of sources) requireLabelName(source, 'source', 'label_join');
   requireLabelName(destination, 'destination', 'label_join');
-  const series = input.series.map((each) => {
-    const joined = sources.map((source) => each.labels.get(source)).join(separator);
-    return withLabels(each, each.labels.with(destination, joined), destination);
-  });
+  const series = input.series.map(
+    checking(control, (each) => {
+      const joined = sources.map((source) => each.labels.get(source)).join(separator);
+      return withLabels(each, each.labels.with(destination, joined), destination);
+    }),
+  );
   return mergeDuplicates(renamed(input, series), stepsCount);
 }
 

@@ -5,6 +5,8 @@ import type { VectorMatching } from '../parse/ast.ts';
 import { LabelSubset } from './label-subset.ts';
 import type { OutputSeries } from './operator.ts';
 import { metadataLabels } from './label-subset.ts';
+import type { QueryControl } from '../queryable.ts';
+import { WorkMeter } from './work-meter.ts';
 
 export interface MatchGroup {
   /** Indexes of series. */
@@ -22,10 +24,13 @@ export function matchGroups(
   left: readonly OutputSeries[],
   right: readonly OutputSeries[],
   matching: VectorMatching,
+  control: QueryControl,
 ): MatchGroup[] {
   const subset = matchedLabels(matching);
   const groups = new Map<string, MatchGroup>();
+  const work = new WorkMeter(control);
   const groupOf = (labels: Labels): MatchGroup => {
+    work.addSeries();
     const signature = subset.keyOf(labels);
     let group = groups.get(signature);
     if (!group) {

@@ -1,6 +1,7 @@
 // The interface of all operators. The constructor of an operator finds its output series. The consumer then reads one series at a time, in
 // any order, into a row that the consumer owns. A series that is not read is not computed. Selectors, functions and matched binary
-// operators keep no rows; aggregations keep one for each group.
+// operators keep no rows; aggregations keep a state for each group. Whatever is kept for many series or groups must take memory only
+// near their values (packed-row.ts, tiles.ts), because most series of a long range are short.
 import type { Labels } from '../../model/index.ts';
 import type { FloatHistogram } from '../histograms/index.ts';
 
@@ -73,6 +74,12 @@ export class Row {
     return this.presence[0] === 1 ? 0 : this.presence.indexOf(1);
   }
 
+  /** The first step with a float from `step` on; -1 if there is none. */
+  presentFrom(step: number): number {
+    if (step >= this.stepsCount) return -1;
+    return this.presence[step] === 1 ? step : this.presence.indexOf(1, step);
+  }
+
   /** The step after the last one with a float. */
   get endPresent(): number {
     return this.presence[this.stepsCount - 1] === 1 ? this.stepsCount : this.presence.lastIndexOf(1) + 1;
@@ -132,23 +139,6 @@ export class Row {
   /** Memory of a row, for QueryControl.addBytes. */
   static bytes(stepsCount: number): number {
     return 9 * stepsCount;
-  }
-}
-
-/** An operator over finished rows. */
-export class RowsOperator<S extends OutputSeries = OutputSeries> implements VectorOperator<S> {
-  readonly series: readonly S[];
-  readonly hasEffects = false;
-  readonly #rows: readonly Row[];
-
-  /** The rows belong to the operator afterwards. */
-  constructor(series: readonly S[], rows: readonly Row[]) {
-    this.series = series;
-    this.#rows = rows;
-  }
-
-  read(index: number, row: Row): void {
-    row.copyFrom(this.#rows[index] as Row);
   }
 }
 

@@ -1,21 +1,41 @@
-// `topk`, `bottomk` and `limitk`: selects k series of each group at every step. It keeps a heap for each group and step, so memory grows
-// with k and not with the input.
+// `topk`, `bottomk` and `limitk`: selects k series of each group at every step. It keeps a heap for each group at the steps near its
+// values, so memory grows with k and not with the input.
 import type { AggregationNode } from '../plan/plan-node.ts';
 import type { AnnotationSite } from '../annotations.ts';
 import { type FloatHistogram, messages } from '../histograms/index.ts';
 import { executionError } from './errors.ts';
 import { formatGeneral } from '../numbers/index.ts';
 import { groupSeries } from './grouping.ts';
-import { orNone, stepsBytes, toFloats } from './histogram-steps.ts';
-import { type HistogramSteps, type OutputSeries, Row, RowsOperator, type VectorOperator } from './operator.ts';
+import { histogramsBytes, type PackedHistograms, packHistograms, toFloats } from './histogram-steps.ts';
+import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
 import { highestFirst, lowestFirst, ValueHeaps } from './value-heap.ts';
+import { RowsOperator } from './packed-row.ts';
+import { appendRun, runsBytes } from './runs.ts';
+import { GroupTiles, type Tile } from './tiles.ts';
+import { WorkMeter } from './work-meter.ts';
 
 type SelectingNode = AggregationNode & { operator: 'topk' | 'bottomk' | 'limitk' };
 
 /** 2⁶³. Prometheus's limit for k is the next lower float. */
 const int64Limit = 2 ** 63;
 const int64Max = int64Limit - 1024;
+
+interface HeapsTile extends Tile<HeapsTile> {
+  /** Their steps count from the first one of the tile. */
+  readonly heaps: ValueHeaps;
+}
+
+/** The memory of a tile without its entries: mostly the headers of three typed arrays. */
+const tileBytes = 512;
+
+/** A PackedRow while it is written. */
+interface SelectedRow {
+  readonly runs: number[];
+  readonly values: Float64Array;
+  valuesCount: number;
+  histograms: Map<number, FloatHistogram> | undefined;
+}
 
 /** Selects from the series of an input, which must be added one after another. */
 export class KSelection<S extends OutputSeries> {
@@ -27,15 +47,14 @@ export class KSelection<S extends OutputSeries> {
   readonly #isEmpty: boolean;
   readonly #groupOf: Int32Array;
   readonly #groupSizes: Int32Array;
-  readonly #heaps: readonly ValueHeaps[];
-  /** The groups with a value, in the order of their first series with a value. Prometheus ignores series without values. */
-  readonly #filled = new Set<ValueHeaps>();
-  /** The first series with a value, by group. */
+  readonly #tiles: GroupTiles<HeapsTile>;
+  readonly #work: WorkMeter;
+  /** The first series with a value, by group, in the order of these series. Prometheus ignores series without values. */
   readonly #firstOf = new Map<number, S>();
   readonly #row: Row;
   readonly #site: AnnotationSite;
   /** The histograms of series that `limitk` may select, by index of the series. */
-  readonly #histograms = new Map<number, HistogramSteps>();
+  readonly #histograms = new Map<number, PackedHistograms>();
 
   /** `limits`: k at each step, not yet rounded. */
   constructor(node: SelectingNode, input: VectorOperator<S>, limits: Float64Array, evaluation: Evaluation) {
@@ -49,11 +68,15 @@ export class KSelection<S extends OutputSeries> {
     this.#groupOf = groupOf;
     this.#groupSizes = new Int32Array(groups.length);
     for (const group of groupOf) this.#groupSizes[group] = (this.#groupSizes[group] as number) + 1;
-    this.#heaps = Array.from(this.#groupSizes, (size) => {
-      const capacity = Math.min(Math.trunc(limitMax), size);
-      evaluation.control.addBytes(ValueHeaps.bytes(limits.length, capacity));
-      return new ValueHeaps(limits.length, capacity, node.operator === 'bottomk' ? highestFirst : lowestFirst);
+    const { control } = evaluation;
+    const less = node.operator === 'bottomk' ? highestFirst : lowestFirst;
+    this.#tiles = new GroupTiles<HeapsTile>(limits.length, (first, end, group) => {
+      // The first tile is part of the fixed cost of a group, which is estimated with its series (build.ts).
+      if (this.#tiles.firstOf(group)) control.addBytes(tileBytes);
+      const capacityMax = Math.min(Math.trunc(limitMax), this.#groupSizes[group] as number);
+      return { first, end, next: undefined, heaps: new ValueHeaps(end - first, capacityMax, less, control) };
     });
+    this.#work = new WorkMeter(control);
     this.#row = new Row(limits.length);
     this.#site = evaluation.annotations.siteAt(node.position.start);
   }
@@ -63,29 +86,37 @@ export class KSelection<S extends OutputSeries> {
     const row = this.#row;
     if (!this.#isEmpty || this.#input.hasEffects) this.#input.read(index, row);
     if (this.#isEmpty) return;
-    const isFirstCome = this.#node.operator === 'limitk';
-    if (row.histograms && !isFirstCome) {
+    this.#work.addSeries(row.stepsCount);
+    if (row.histograms && this.#node.operator !== 'limitk') {
       this.#site.tell(messages.ignoredInAggregation(this.#node.operator));
       row.histograms = undefined;
     }
     if (row.isEmpty) return;
     if (row.histograms) {
-      this.#evaluation.control.addBytes(stepsBytes(row.histograms));
-      this.#histograms.set(index, row.histograms);
+      const histograms = packHistograms(row.histograms);
+      this.#evaluation.control.addBytes(histogramsBytes(histograms));
+      this.#histograms.set(index, histograms);
       // A zero represents the histogram in the heap.
       toFloats(row, () => 0);
     }
     const group = this.#groupOf[index] as number;
-    const heap = this.#heaps[group] as ValueHeaps;
-    this.#filled.add(heap);
     if (!this.#firstOf.has(group)) this.#firstOf.set(group, this.#input.series[index] as S);
+    this.#offer(group, index, row);
+  }
+
+  #offer(group: number, member: number, row: Row): void {
+    const { values, presence } = row;
+    const isFirstCome = this.#node.operator === 'limitk';
     const size = this.#groupSizes[group] as number;
     const limits = this.#limits;
-    for (let step = 0; step < limits.length; step++) {
-      const limit = Math.min(Math.trunc(limits[step] as number), size);
-      if (row.presence[step] === 0 || limit < 1) continue;
-      if (isFirstCome) heap.offerIfRoom(step, limit, row.values[step] as number, index);
-      else heap.offer(step, limit, row.values[step] as number, index);
+    for (let step = row.firstPresent; step >= 0; step = row.presentFrom(step)) {
+      const { heaps, first, end } = this.#tiles.at(group, step, presence);
+      for (; step < end; step++) {
+        const limit = Math.min(Math.trunc(limits[step] as number), size);
+        if (presence[step] === 0 || limit < 1) continue;
+        if (isFirstCome) heaps.offerIfRoom(step - first, limit, values[step] as number, member);
+        else heaps.offer(step - first, limit, values[step] as number, member);
+      }
     }
   }
 
@@ -94,15 +125,68 @@ export class KSelection<S extends OutputSeries> {
     return this.#firstOf.get(this.#groupOf[index] as number);
   }
 
-  finish(): VectorOperator<S> {
-    return selectedRows(
-      this.#node,
-      this.#input.series,
-      this.#filled,
-      this.#histograms,
-      this.#limits.length,
-      this.#evaluation,
+  finish(): RowsOperator<S> {
+    const rows = this.#selectedRows();
+    let members = [...rows.keys()];
+    // The result of an instant query is in the order of its values. With several steps, there is no such order.
+    if (this.#limits.length > 1) members.sort((a, b) => a - b);
+    else if (this.#node.operator !== 'limitk') {
+      members = [...this.#firstOf.keys()].flatMap((group) => {
+        this.#work.addSeries();
+        return (this.#tiles.firstOf(group) as HeapsTile).heaps.sortedMembers(0);
+      });
+    }
+    return new RowsOperator(
+      members.map((member) => this.#input.series[member] as S),
+      members.map((member) => rows.get(member) as SelectedRow),
     );
+  }
+
+  /** By index of the series. */
+  #selectedRows(): Map<number, SelectedRow> {
+    const { control } = this.#evaluation;
+    const histogramAt = (step: number, member: number): FloatHistogram | undefined =>
+      this.#histograms.size > 0 ? this.#histograms.get(member)?.get(step) : undefined;
+    const floatsCounts = new Int32Array(this.#input.series.length);
+    this.#forEachSelected((step, member) => {
+      if (!histogramAt(step, member)) floatsCounts[member] = (floatsCounts[member] as number) + 1;
+    });
+    control.addBytes(8 * floatsCounts.reduce((sum, count) => sum + count, 0));
+    const rows = new Map<number, SelectedRow>();
+    this.#forEachSelected((step, member, value) => {
+      let row = rows.get(member);
+      if (!row) {
+        row = {
+          runs: [],
+          values: new Float64Array(floatsCounts[member] as number),
+          valuesCount: 0,
+          histograms: undefined,
+        };
+        rows.set(member, row);
+      }
+      const histogram = histogramAt(step, member);
+      if (histogram) (row.histograms ??= new Map()).set(step, histogram);
+      else {
+        appendRun(row.runs, step, step + 1);
+        row.values[row.valuesCount++] = value;
+        if (row.valuesCount === row.values.length) control.addBytes(runsBytes(row.runs));
+      }
+    });
+    return rows;
+  }
+
+  /** Group by group, and in each group step by step. */
+  #forEachSelected(visit: (step: number, member: number, value: number) => void): void {
+    for (const group of this.#firstOf.keys()) {
+      for (let tile = this.#tiles.firstOf(group); tile; tile = tile.next) {
+        const { heaps, first, end } = tile;
+        for (let at = 0; at < end - first; at++) {
+          const size = heaps.size(at);
+          this.#work.add(size);
+          for (let i = 0; i < size; i++) visit(first + at, heaps.memberAt(at, i), heaps.valueAt(at, i));
+        }
+      }
+    }
   }
 }
 
@@ -116,53 +200,6 @@ export function selectK<S extends OutputSeries>(
   const selection = new KSelection(node, input, limits, evaluation);
   for (const index of input.series.keys()) selection.add(index);
   return selection.finish();
-}
-
-function selectedRows<S extends OutputSeries>(
-  node: SelectingNode,
-  inputSeries: readonly S[],
-  heaps: Iterable<ValueHeaps>,
-  histograms: ReadonlyMap<number, HistogramSteps>,
-  stepsCount: number,
-  evaluation: Evaluation,
-): VectorOperator<S> {
-  const rows = new Map<number, Row>();
-  const order: number[] = [];
-  for (const heap of heaps) {
-    // The result of an instant query is in the order of its values. With several steps, there is no such order.
-    if (stepsCount === 1 && node.operator !== 'limitk') order.push(...heap.sortedMembers(0));
-    for (let step = 0; step < stepsCount; step++) {
-      heap.forEach(step, (value, member) => {
-        let row = rows.get(member);
-        if (!row) {
-          evaluation.control.addBytes(Row.bytes(stepsCount));
-          row = new Row(stepsCount);
-          rows.set(member, row);
-        }
-        row.values[step] = value;
-        row.presence[step] = 1;
-        row.presentCount++;
-      });
-    }
-  }
-  for (const [member, row] of rows) if (histograms.has(member)) putBack(row, histograms.get(member) as HistogramSteps);
-  const members = order.length > 0 ? order : [...rows.keys()];
-  if (stepsCount > 1) members.sort((a, b) => a - b);
-  return new RowsOperator(
-    members.map((member) => inputSeries[member] as S),
-    members.map((member) => rows.get(member) as Row),
-  );
-}
-
-/** Puts the histograms back in place of the zeros that represent them. */
-function putBack(row: Row, histograms: HistogramSteps): void {
-  const chosen = histograms.map((histogram, step): FloatHistogram | undefined => {
-    if (!histogram || row.presence[step] === 0) return undefined;
-    row.presence[step] = 0;
-    row.presentCount--;
-    return histogram;
-  });
-  row.histograms = orNone(chosen);
 }
 
 /** The largest k. Throws Prometheus's errors. If k is below 1 at all steps, it checks nothing else. */

@@ -6,50 +6,65 @@ import { keepWhere } from './binary-combine.ts';
 import { addPresence } from './histogram-steps.ts';
 import { matchGroups } from './matching-signature.ts';
 import { type OutputSeries, readForEffects, Row, type VectorOperator } from './operator.ts';
-import { type Evaluation, keepRow } from './evaluation.ts';
+import type { Evaluation } from './evaluation.ts';
+import { pack, type PackedRow, pointRunsOf, unpack } from './packed-row.ts';
+import { markRuns, type StepRuns, runsBytes, runsOf, unionOf } from './runs.ts';
+import { checking } from './work-meter.ts';
 
-/** A series of the result. `mask`: 1 at steps where it is kept. Undefined: kept at all steps. */
+/** A series of the result. */
 interface Kept {
   readonly side: VectorOperator;
   readonly index: number;
-  readonly mask: Uint8Array | undefined;
+  /** The steps at which the other side has a value. Undefined: the series is kept at all steps. */
+  readonly matched: StepRuns | undefined;
   /** The values of the series, if it has been read already. */
-  readonly row: Row | undefined;
+  readonly row: PackedRow | undefined;
 }
 
 export class SetOperationOperator implements VectorOperator {
   readonly series: readonly OutputSeries[];
   readonly hasEffects: boolean;
   readonly #kept: readonly Kept[];
+  readonly #keepsMatched: boolean;
+  /** 1 at the steps that are kept of a series with the matches `#maskOf`. Often many series have the same. */
+  readonly #mask: Uint8Array;
+  #maskOf: StepRuns | undefined;
 
   constructor(
     node: BinaryNode & { matching: VectorMatching },
     operands: { left: VectorOperator; right: VectorOperator },
     stepsCount: number,
-    evaluation: Evaluation,
+    { control }: Evaluation,
   ) {
     const { left, right } = operands;
-    const groups = matchGroups(left.series, right.series, node.matching);
+    const groups = matchGroups(left.series, right.series, node.matching, control);
     const kept: Kept[] = [];
+    const row = new Row(stepsCount);
+    this.#keepsMatched = node.operator === 'and';
+    this.#mask = new Uint8Array(stepsCount);
     for (const group of groups) {
       if (node.operator === 'or') {
         // These rows are needed for the mask and again for the result, so they are kept.
-        const read = group.right.length > 0 ? group.left : [];
-        const rows = read.map((index) => keepRow(left, index, stepsCount, evaluation));
-        const mask = rows.length > 0 ? inverted(presenceIn(rows, stepsCount)) : undefined;
+        let matched: StepRuns = [];
+        const rows = (group.right.length > 0 ? group.left : []).map((index) => {
+          left.read(index, row);
+          const packed = pack(row, control);
+          matched = unionOf(matched, row.histograms ? pointRunsOf(row) : packed.runs);
+          return packed;
+        });
         for (const [position, index] of group.left.entries()) {
-          kept.push({ side: left, index, mask: undefined, row: rows[position] });
+          kept.push({ side: left, index, matched: undefined, row: rows[position] });
         }
-        for (const index of group.right) kept.push({ side: right, index, mask, row: undefined });
+        for (const index of group.right) kept.push({ side: right, index, matched, row: undefined });
       } else if (group.left.length > 0) {
         if (node.operator === 'and' && group.right.length === 0) continue;
-        const presence = presenceOf(right, group.right, stepsCount, evaluation);
-        const mask = node.operator === 'and' ? presence : inverted(presence);
-        for (const index of group.left) kept.push({ side: left, index, mask, row: undefined });
+        const matched = stepsWithPoints(right, group.right, row);
+        control.addBytes(runsBytes(matched));
+        for (const index of group.left) kept.push({ side: left, index, matched, row: undefined });
       }
     }
     // As in Prometheus: the series of the left side, then those of the right side.
-    kept.sort((a, b) => (a.side === b.side ? a.index - b.index : a.side === left ? -1 : 1));
+    kept.sort(checking(control, (a, b) => (a.side === b.side ? a.index - b.index : a.side === left ? -1 : 1)));
     this.#kept = kept;
     this.hasEffects = left.hasEffects || right.hasEffects;
     readUnneeded(kept, { left, right }, stepsCount);
@@ -57,10 +72,13 @@ export class SetOperationOperator implements VectorOperator {
   }
 
   read(index: number, row: Row): void {
-    const { side, index: sideIndex, mask, row: ready } = this.#kept[index] as Kept;
-    if (ready) row.copyFrom(ready);
+    const { side, index: sideIndex, matched, row: ready } = this.#kept[index] as Kept;
+    if (ready) unpack(ready, row);
     else side.read(sideIndex, row);
-    if (mask) keepWhere(mask, row);
+    if (!matched || (matched.length === 0 && !this.#keepsMatched)) return;
+    if (matched !== this.#maskOf) markRuns(matched, this.#keepsMatched ? 1 : 0, this.#mask);
+    this.#maskOf = matched;
+    keepWhere(this.#mask, row);
   }
 }
 
@@ -78,30 +96,13 @@ function readUnneeded(
   }
 }
 
-/** 1 at steps where any of these series has a value. */
-function presenceOf(
-  operator: VectorOperator,
-  indexes: readonly number[],
-  stepsCount: number,
-  evaluation: Evaluation,
-): Uint8Array {
-  evaluation.control.addBytes(stepsCount);
-  const presence = new Uint8Array(stepsCount);
-  const row = new Row(stepsCount);
+/** The steps at which any of these series has a value. Overwrites `row`. */
+function stepsWithPoints(operator: VectorOperator, indexes: readonly number[], row: Row): StepRuns {
+  let presence: Uint8Array | undefined;
   for (const index of indexes) {
     operator.read(index, row);
-    if (row.isFull) return presence.fill(1);
-    addPresence(presence, row);
+    if (row.isFull || indexes.length === 1) return pointRunsOf(row);
+    addPresence((presence ??= new Uint8Array(row.stepsCount)), row);
   }
-  return presence;
-}
-
-function presenceIn(rows: readonly Row[], stepsCount: number): Uint8Array {
-  const presence = new Uint8Array(stepsCount);
-  for (const row of rows) addPresence(presence, row);
-  return presence;
-}
-
-function inverted(presence: Uint8Array): Uint8Array {
-  return presence.map((present) => 1 - present);
+  return presence ? runsOf(presence) : [];
 }

@@ -2,19 +2,26 @@
 // add a warning.
 import { Labels } from '../../model/index.ts';
 import { naturalCompare } from '../functions/index.ts';
-import { type OutputSeries, type Row, RowsOperator, type VectorOperator } from './operator.ts';
-import { type Evaluation, readAll } from './evaluation.ts';
+import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import type { QueryControl } from '../queryable.ts';
+import { checking } from './work-meter.ts';
 
 /** Sorts by value. NaN is last in both directions, and equal values keep their order. For a grid of one step. */
-export function sortByValue(input: VectorOperator, descending: boolean, evaluation: Evaluation): VectorOperator {
-  const rows = readAll(input, 1, evaluation);
-  const order = [...rows.keys()].filter((index) => (rows[index] as Row).presentCount > 0);
-  const value = (index: number): number => (rows[index] as Row).values[0] as number;
-  order.sort((a, b) => compareValues(value(a), value(b), descending));
-  return new RowsOperator(
-    order.map((index) => input.series[index] as OutputSeries),
-    order.map((index) => rows[index] as Row),
-  );
+export function sortByValue(input: VectorOperator, descending: boolean, control: QueryControl): VectorOperator {
+  const values = new Float64Array(input.series.length);
+  const order: number[] = [];
+  const row = new Row(1);
+  for (const index of input.series.keys()) {
+    input.read(index, row);
+    values[index] = row.values[0] as number;
+    if (row.presentCount > 0) order.push(index);
+  }
+  order.sort(checking(control, (a, b) => compareValues(values[a] as number, values[b] as number, descending)));
+  return {
+    series: order.map((index) => input.series[index] as OutputSeries),
+    hasEffects: false,
+    read: (index, into) => into.fill(values[order[index] as number] as number),
+  };
 }
 
 function compareValues(a: number, b: number, descending: boolean): number {
@@ -24,11 +31,16 @@ function compareValues(a: number, b: number, descending: boolean): number {
 }
 
 /** Sorts by these labels in natural order (digits as numbers), then by all labels. */
-export function sortByLabels(input: VectorOperator, names: readonly string[], descending: boolean): VectorOperator {
+export function sortByLabels(
+  input: VectorOperator,
+  names: readonly string[],
+  descending: boolean,
+  control: QueryControl,
+): VectorOperator {
   const sign = descending ? -1 : 1;
   const order = [...input.series.keys()];
   const labels = (index: number): Labels => (input.series[index] as OutputSeries).labels;
-  order.sort((a, b) => sign * compareByLabels(labels(a), labels(b), names));
+  order.sort(checking(control, (a, b) => sign * compareByLabels(labels(a), labels(b), names)));
   return {
     series: order.map((index) => input.series[index] as OutputSeries),
     hasEffects: input.hasEffects,

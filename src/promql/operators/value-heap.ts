@@ -1,5 +1,7 @@
-// The heap of `topk`, `bottomk` and `limitk`: the best k values of a group at every step, in flat arrays. It has the same order of
+// The heap of `topk`, `bottomk` and `limitk`: the best k values of a group at some steps, in flat arrays. It has the same order of
 // operations as Go's container/heap, because that decides which of several equal values are kept.
+import type { QueryControl } from '../queryable.ts';
+import { checking } from './work-meter.ts';
 
 /** True if `a` must be removed before `b`. NaN is removed first, even before NaN. */
 export type Less = (a: number, b: number) => boolean;
@@ -7,24 +9,44 @@ export type Less = (a: number, b: number) => boolean;
 export const lowestFirst: Less = (a, b) => Number.isNaN(a) || a < b;
 export const highestFirst: Less = (a, b) => Number.isNaN(a) || a > b;
 
-export class ValueHeaps {
-  readonly #values: Float64Array;
-  readonly #members: Int32Array;
-  readonly #sizes: Int32Array;
-  readonly #capacity: number;
-  readonly #less: Less;
+const entryBytes = 12;
+/** Enough for the usual k. Larger heaps grow on demand, because few of many short series have a value at the same step. */
+const firstCapacity = 10;
+const growth = 4;
 
-  /** One heap per step, of at most `capacity` entries. */
-  constructor(stepsCount: number, capacity: number, less: Less) {
-    this.#values = new Float64Array(stepsCount * capacity);
-    this.#members = new Int32Array(stepsCount * capacity);
+export class ValueHeaps {
+  #values: Float64Array;
+  #members: Int32Array;
+  #capacity: number;
+  readonly #sizes: Int32Array;
+  readonly #capacityMax: number;
+  readonly #less: Less;
+  readonly #control: QueryControl;
+
+  /** One heap per step, of at most `capacityMax` entries. */
+  constructor(stepsCount: number, capacityMax: number, less: Less, control: QueryControl) {
+    this.#capacity = Math.min(firstCapacity, capacityMax);
+    control.addBytes(stepsCount * (entryBytes * this.#capacity + Int32Array.BYTES_PER_ELEMENT));
+    this.#values = new Float64Array(stepsCount * this.#capacity);
+    this.#members = new Int32Array(stepsCount * this.#capacity);
     this.#sizes = new Int32Array(stepsCount);
-    this.#capacity = capacity;
+    this.#capacityMax = capacityMax;
     this.#less = less;
+    this.#control = control;
   }
 
-  static bytes(stepsCount: number, capacity: number): number {
-    return stepsCount * (12 * capacity + 4);
+  #grow(): void {
+    const [values, members, capacity] = [this.#values, this.#members, this.#capacity];
+    const stepsCount = this.#sizes.length;
+    this.#capacity = Math.min(growth * capacity, this.#capacityMax);
+    this.#control.addBytes(stepsCount * entryBytes * (this.#capacity - capacity));
+    this.#values = new Float64Array(stepsCount * this.#capacity);
+    this.#members = new Int32Array(stepsCount * this.#capacity);
+    for (let step = 0; step < stepsCount; step++) {
+      for (let i = 0, from = step * capacity; i < this.size(step); i++, from++) {
+        this.#set(step * this.#capacity + i, values[from] as number, members[from] as number);
+      }
+    }
   }
 
   size(step: number): number {
@@ -34,6 +56,7 @@ export class ValueHeaps {
   /** Adds a value. In a full heap (`limit` entries), it replaces the root if that is worse. */
   offer(step: number, limit: number, value: number, member: number): void {
     const size = this.#sizes[step] as number;
+    if (size < limit && size === this.#capacity) this.#grow();
     const base = step * this.#capacity;
     if (size < limit) {
       this.#set(base + size, value, member);
@@ -53,11 +76,13 @@ export class ValueHeaps {
     if (this.size(step) < limit) this.offer(step, limit, value, member);
   }
 
-  /** Calls the function for each entry, in the order of the heap. */
-  forEach(step: number, visit: (value: number, member: number) => void): void {
-    const base = step * this.#capacity;
-    for (let i = 0; i < this.size(step); i++)
-      visit(this.#values[base + i] as number, this.#members[base + i] as number);
+  /** `index`: in the order of the heap, below its size. */
+  memberAt(step: number, index: number): number {
+    return this.#members[step * this.#capacity + index] as number;
+  }
+
+  valueAt(step: number, index: number): number {
+    return this.#values[step * this.#capacity + index] as number;
   }
 
   /** The members at a step, best first. Equal ones are in the order of the heap; for up to twelve, Go's sort has the same order. */
@@ -67,7 +92,7 @@ export class ValueHeaps {
     const outranks = (a: number, b: number): boolean =>
       this.#less(this.#values[b] as number, this.#values[a] as number);
     if (order.length <= 12) insertionSort(order, outranks);
-    else order.sort((a, b) => Number(outranks(b, a)) - Number(outranks(a, b)));
+    else order.sort(checking(this.#control, (a, b) => Number(outranks(b, a)) - Number(outranks(a, b))));
     return order.map((entry) => this.#members[entry] as number);
   }
 

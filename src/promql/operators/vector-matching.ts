@@ -10,14 +10,18 @@ import { executionError } from './errors.ts';
 import { addPresence } from './histogram-steps.ts';
 import { type MatchGroup, matchedLabels, matchGroups } from './matching-signature.ts';
 import { type OutputSeries, readForEffects, Row, type VectorOperator } from './operator.ts';
-import { type Evaluation, keepRow } from './evaluation.ts';
+import type { Evaluation } from './evaluation.ts';
 import { metadataLabels } from './label-subset.ts';
+import { CountedControl } from '../query-control.ts';
+import { pack, type PackedRow, pointRunsOf, unpack } from './packed-row.ts';
+import { differenceOf, forEachRun, intersectionOf, type StepRuns, runsBytes, runsOf, unionOf } from './runs.ts';
+import { checking, WorkMeter } from './work-meter.ts';
 
 /** The two series of a result, or its finished row if its group was evaluated in the constructor. */
 interface Result {
   readonly manyIndex: number;
   readonly oneIndex: number;
-  readonly row: Row | undefined;
+  readonly row: PackedRow | undefined;
 }
 
 /** The sides by role. The results have the labels of "many". At each step, "one" has at most one series with a value for each signature. */
@@ -34,8 +38,10 @@ export class VectorMatchingOperator implements VectorOperator {
   readonly #sides: Sides;
   readonly #combine: Combine;
   readonly #oneRow: Row;
+  /** The series that `#oneRow` has; -1 before the first result is read. */
+  #oneIndex = -1;
   /** Rows of "one" series that several results need, by index. Each is read once and kept. Undefined: not read yet. */
-  readonly #sharedRows: Map<number, Row | undefined>;
+  readonly #sharedRows: Map<number, PackedRow | undefined>;
   readonly #evaluation: Evaluation;
 
   constructor(
@@ -53,8 +59,8 @@ export class VectorMatchingOperator implements VectorOperator {
     this.#combine = combiner(node, stepsCount, evaluation.annotations.siteAt(node.position.start));
     this.#oneRow = new Row(stepsCount);
     this.#evaluation = evaluation;
-    const groups = matchGroups(this.#sides.many.series, this.#sides.one.series, node.matching);
-    const labelsOf = resultLabels(node, this.#sides, evaluation);
+    const groups = matchGroups(this.#sides.many.series, this.#sides.one.series, node.matching, evaluation.control);
+    const labelsOf = checking(evaluation.control, resultLabels(node, this.#sides, evaluation));
     const ahead = new GroupEvaluator(node.matching, this.#sides, this.#combine, labelsOf, stepsCount, evaluation);
     const [simple, others] = partition(groups, (group) => isSimple(group, node.matching, labelsOf));
     // As in Prometheus, results are in the order of the "many" side.
@@ -71,7 +77,7 @@ export class VectorMatchingOperator implements VectorOperator {
   read(index: number, row: Row): void {
     const { manyIndex, oneIndex, row: ready } = this.#results[index] as Result;
     if (ready) {
-      row.copyFrom(ready);
+      unpack(ready, row);
       return;
     }
     const oneRow = this.#readOne(oneIndex);
@@ -81,15 +87,15 @@ export class VectorMatchingOperator implements VectorOperator {
   }
 
   #readOne(index: number): Row {
-    const kept = this.#sharedRows.get(index);
-    if (kept) return kept;
     const row = this.#oneRow;
-    if (this.#sharedRows.has(index)) {
-      const shared = keepRow(this.#sides.one, index, row.stepsCount, this.#evaluation);
-      this.#sharedRows.set(index, shared);
-      return shared;
+    if (index === this.#oneIndex) return row;
+    const kept = this.#sharedRows.get(index);
+    if (kept) unpack(kept, row);
+    else {
+      this.#sides.one.read(index, row);
+      if (this.#sharedRows.has(index)) this.#sharedRows.set(index, pack(row, this.#evaluation.control));
     }
-    this.#sides.one.read(index, row);
+    this.#oneIndex = index;
     return row;
   }
 
@@ -108,9 +114,9 @@ function partition<Item>(items: readonly Item[], isFirst: (item: Item) => boolea
   return [first, second];
 }
 
-function sharedIndexes(results: readonly Result[]): Map<number, Row | undefined> {
+function sharedIndexes(results: readonly Result[]): Map<number, PackedRow | undefined> {
   const seen = new Set<number>();
-  const shared = new Map<number, Row | undefined>();
+  const shared = new Map<number, PackedRow | undefined>();
   for (const { oneIndex, row } of results) {
     if (row) continue;
     if (seen.has(oneIndex)) shared.set(oneIndex, undefined);
@@ -159,6 +165,16 @@ interface Failure {
   readonly makeError: () => Error;
 }
 
+/** A series of the "one" side, while its group is evaluated. */
+interface OneSeries {
+  readonly index: number;
+  readonly packed: PackedRow;
+  /** The steps with a float or a histogram. */
+  readonly steps: StepRuns;
+}
+
+type WorkingRows = Readonly<Record<'manyRow' | 'oneRow' | 'row', Row>>;
+
 /** Evaluates groups in which a signature has several series, step by step. */
 class GroupEvaluator {
   readonly #matching: VectorMatching;
@@ -188,7 +204,11 @@ class GroupEvaluator {
 
   /** Of several errors, the one at the first step is reported, because Prometheus evaluates step by step. */
   evaluate(groups: readonly MatchGroup[]): Result[] {
-    const results = groups.flatMap((group) => this.#evaluateGroup(group));
+    if (groups.length === 0) return [];
+    const stepsCount = this.#stepsCount;
+    this.#evaluation.control.addBytes(3 * Row.bytes(stepsCount));
+    const rows = { manyRow: new Row(stepsCount), oneRow: new Row(stepsCount), row: new Row(stepsCount) };
+    const results = groups.flatMap((group) => this.#evaluateGroup(group, rows));
     if (this.#failure) throw this.#failure.makeError();
     return results;
   }
@@ -200,46 +220,54 @@ class GroupEvaluator {
     }
   }
 
-  #evaluateGroup({ left: many, right: one }: MatchGroup): Result[] {
-    const oneRows = one.map((index) => this.#readRow(this.#sides.one, index));
-    this.#findDuplicates(one, oneRows);
+  #evaluateGroup(group: MatchGroup, { manyRow, oneRow, row }: WorkingRows): Result[] {
+    const { control } = this.#evaluation;
+    const ofGroup = new CountedControl(control);
+    const work = new WorkMeter(control);
+    const ones = group.right.map((index): OneSeries => {
+      this.#sides.one.read(index, oneRow);
+      return { index, packed: pack(oneRow, ofGroup), steps: pointRunsOf(oneRow) };
+    });
+    this.#findDuplicates(ones);
     const results: Result[] = [];
-    const matchedByResult = new Map<string, Uint8Array>();
-    for (const manyIndex of many) {
-      const manyRow = this.#readRow(this.#sides.many, manyIndex);
-      for (const [position, oneRow] of oneRows.entries()) {
-        const oneIndex = one[position] as number;
-        const row = new Row(this.#stepsCount);
+    const matchedByResult = new Map<string, StepRuns>();
+    for (const manyIndex of group.left) {
+      this.#sides.many.read(manyIndex, manyRow);
+      const manySteps = pointRunsOf(manyRow);
+      for (const { index: oneIndex, packed, steps } of ones) {
+        const common = intersectionOf(manySteps, steps);
+        work.add(common.length > 0 ? row.stepsCount : 1 + manySteps.length + steps.length);
+        if (common.length === 0) continue;
+        unpack(packed, oneRow);
+        row.histograms = undefined;
         const refused = this.#sides.oneIsLeft
           ? this.#combine(oneRow, manyRow, row, 'left', manyIndex)
           : this.#combine(manyRow, oneRow, row, 'left', manyIndex);
-        this.#findSecondMatch(matchedByResult, this.#labelsOf(manyIndex, oneIndex), manyRow, oneRow, refused);
-        if (row.isEmpty) continue;
-        this.#evaluation.control.addBytes(Row.bytes(this.#stepsCount));
-        results.push({ manyIndex, oneIndex, row });
+        const matched = refused ? differenceOf(common, runsOf(refused)) : common;
+        ofGroup.addBytes(runsBytes(matched));
+        this.#findSecondMatch(matchedByResult, this.#labelsOf(manyIndex, oneIndex), matched);
+        if (!row.isEmpty) results.push({ manyIndex, oneIndex, row: pack(row, control) });
       }
     }
+    ofGroup.giveBack();
     return results;
   }
 
-  #readRow(operator: VectorOperator, index: number): Row {
-    return keepRow(operator, index, this.#stepsCount, this.#evaluation);
-  }
-
   /** Finds two series of one signature on the "one" side with values at a step where the other side has a value, too. */
-  #findDuplicates(one: readonly number[], rows: readonly Row[]): void {
-    if (one.length < 2) return;
+  #findDuplicates(ones: readonly OneSeries[]): void {
+    if (ones.length < 2) return;
     const owner = new Int32Array(this.#stepsCount).fill(-1);
-    for (const [position, row] of rows.entries()) {
-      for (let step = 0; step < this.#stepsCount; step++) {
-        if (!row.has(step)) continue;
-        const earlier = owner[step] as number;
-        if (earlier < 0) owner[step] = position;
-        else if (this.#manyPresence()[step] === 1) {
-          const [first, second] = [one[earlier] as number, one[position] as number];
-          this.#fail({ step, rank: second, makeError: () => this.#duplicateError(first, second) });
+    for (const { index, steps } of ones) {
+      this.#evaluation.control.check();
+      forEachRun(steps, (first, end) => {
+        for (let step = first; step < end; step++) {
+          const earlier = owner[step] as number;
+          if (earlier < 0) owner[step] = index;
+          else if (this.#manyPresence()[step] === 1) {
+            this.#fail({ step, rank: index, makeError: () => this.#duplicateError(earlier, index) });
+          }
         }
-      }
+      });
     }
   }
 
@@ -257,32 +285,18 @@ class GroupEvaluator {
     return presence;
   }
 
-  /** `refused`: 1 at steps where the pair is not a match. */
-  #findSecondMatch(
-    matchedByResult: Map<string, Uint8Array>,
-    labels: Labels,
-    manyRow: Row,
-    oneRow: Row,
-    refused: Uint8Array | undefined,
-  ): void {
+  /** `matched`: the steps at which a pair gives a result with these labels. */
+  #findSecondMatch(matchedByResult: Map<string, StepRuns>, labels: Labels, matched: StepRuns): void {
     const oneToOne = this.#matching.cardinality === 'one-to-one';
     const key = oneToOne ? '' : labels.key();
-    let matched = matchedByResult.get(key);
-    if (!matched) {
-      matched = new Uint8Array(this.#stepsCount);
-      matchedByResult.set(key, matched);
-    }
-    for (let step = 0; step < this.#stepsCount; step++) {
-      if (!manyRow.has(step) || !oneRow.has(step) || refused?.[step] === 1) continue;
-      if (matched[step] === 1) {
-        const remedy = oneToOne
-          ? 'many-to-one matching must be explicit (group_left/group_right)'
-          : 'grouping labels must ensure unique matches';
-        const makeError = (): Error => executionError(`multiple matches for labels: ${remedy}`);
-        this.#fail({ step, rank: Infinity, makeError });
-      }
-      matched[step] = 1;
-    }
+    const earlier = matchedByResult.get(key) ?? [];
+    matchedByResult.set(key, unionOf(earlier, matched));
+    const [step] = intersectionOf(earlier, matched);
+    if (step === undefined) return;
+    const remedy = oneToOne
+      ? 'many-to-one matching must be explicit (group_left/group_right)'
+      : 'grouping labels must ensure unique matches';
+    this.#fail({ step, rank: Infinity, makeError: () => executionError(`multiple matches for labels: ${remedy}`) });
   }
 
   #duplicateError(first: number, second: number): Error {

@@ -17,6 +17,7 @@ import {
 } from '../../model/index.ts';
 import type { Hints } from '../known-selectors.ts';
 import { sampleBytes } from '../operators/loaded-series.ts';
+import { checking } from '../operators/work-meter.ts';
 import type {
   LabelRequest,
   Queryable,
@@ -107,7 +108,8 @@ export class PairedQueryable implements Queryable {
       const asked = requests.map((request, index) => (isWide[index] ? widened(request, neighbourMs) : request));
       const selections = await this.#inner.select(asked, control);
       const hasPairs = selections.map(
-        ({ series }, index) => mayUnite[index] === true && factOf(series, key, () => series.some(isCopy)),
+        ({ series }, index) =>
+          mayUnite[index] === true && factOf(series, key, () => series.some(checking(control, isCopy))),
       );
       if (hasPairs.every((has, index) => !has || isWide[index])) {
         return isWide.includes(true) ? this.#unite(requests, selections, isWide, control) : selections;
@@ -128,7 +130,9 @@ export class PairedQueryable implements Queryable {
     const shared = { replica: this.#replica, reader, uniter: new RollupUniter() };
     const all = requests.map((request, index) => ({
       request,
-      pairs: isWide[index] ? pairsOf((selections[index] as Selection).series, { ...shared, asked: request }) : [],
+      pairs: isWide[index]
+        ? pairsOf((selections[index] as Selection).series, { ...shared, asked: request }, control)
+        : [],
     }));
     await this.#selectNeighbours(all, reader, control);
     return all.map(({ pairs }, index) => (isWide[index] ? { series: pairs } : (selections[index] as Selection)));
@@ -155,7 +159,7 @@ export class PairedQueryable implements Queryable {
         matchers: [...request.matchers, ...matchersFor(pairs.map(({ labels }) => labels))],
       }));
       for (const [index, { series }] of (await this.#inner.select(asked, control)).entries()) {
-        const found = new Map(this.#replica.group(series).map(({ labels, copies }) => [labels.key(), copies]));
+        const found = new Map(this.#replica.group(series, control).map(({ labels, copies }) => [labels.key(), copies]));
         for (const pair of (lacking[index] as RequestedPairs).pairs) {
           pair.copies = found.get(pair.labels.key()) ?? [];
           pair.selected = asked[index] as TimeRange;
@@ -172,7 +176,12 @@ export class PairedQueryable implements Queryable {
     const found = await this.#inner.series(request, control);
     if (this.#isNamed(request) || !found.some((labels) => this.#replica.areOn(labels))) return found;
     const { limit = Infinity } = request;
-    const shown = this.#replica.group(found.map((labels) => ({ labels }))).map(({ labels }) => labels);
+    const shown = this.#replica
+      .group(
+        found.map((labels) => ({ labels })),
+        control,
+      )
+      .map(({ labels }) => labels);
     // The limit counted copies: there may be more series.
     if (shown.length >= limit || found.length < limit) return shown;
     return this.series({ ...request, limit: undefined }, control);
@@ -190,12 +199,12 @@ export class PairedQueryable implements Queryable {
   }
 }
 
-function pairsOf(series: readonly SelectedSeries[], reading: PairReading): Pair[] {
+function pairsOf(series: readonly SelectedSeries[], reading: PairReading, control: QueryControl): Pair[] {
   const { replica, asked } = reading;
   const key = `pairs by ${replica.names.join()}`;
   const group = (): number[][] =>
     replica
-      .group(series.map(({ labels }, index) => ({ labels, index })))
+      .group(series.map(checking(control, ({ labels }, index) => ({ labels, index }))), control)
       .map(({ copies }) => copies.map(({ index }) => index));
   const selected = widened(asked, neighbourMs);
   const copyAt = (index: number): SelectedSeries => series[index] as SelectedSeries;

@@ -1,5 +1,7 @@
 // The labels that tell apart the servers which scrape the same targets. Series that differ only in them are *copies* of one series.
 import { compareUtf8, Labels, type Matcher } from '../../model/index.ts';
+import { checking, WorkMeter } from '../operators/work-meter.ts';
+import type { QueryControl } from '../queryable.ts';
 
 /** Always one of them. */
 const usualName = '__replica__';
@@ -51,16 +53,19 @@ export class ReplicaLabels {
   }
 
   /** Sorted by labels. */
-  group<Copy extends { readonly labels: Labels }>(series: readonly Copy[]): Copies<Copy>[] {
+  group<Copy extends { readonly labels: Labels }>(series: readonly Copy[], control: QueryControl): Copies<Copy>[] {
     const byKey = new Map<string, { readonly labels: Labels; readonly copies: Copy[] }>();
+    const work = new WorkMeter(control);
     for (const each of series) {
+      work.addSeries();
       const labels = this.removeFrom(each.labels);
       const known = byKey.get(labels.key());
       if (known) known.copies.push(each);
       else byKey.set(labels.key(), { labels, copies: [each] });
     }
-    for (const { copies } of byKey.values()) copies.sort((a, b) => this.compareServers(a.labels, b.labels));
-    return [...byKey.values()].sort((a, b) => Labels.compare(a.labels, b.labels));
+    const byServer = checking(control, (a: Copy, b: Copy) => this.compareServers(a.labels, b.labels));
+    for (const { copies } of byKey.values()) copies.sort(byServer);
+    return [...byKey.values()].sort(checking(control, (a, b) => Labels.compare(a.labels, b.labels)));
   }
 
   /** Negative if `a` is of the earlier server. Other labels must not matter: all series of a target need the same first server. */

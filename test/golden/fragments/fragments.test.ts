@@ -127,7 +127,7 @@ holds<Fragment>(
         series: {
           labels: Labels.of({}),
           first: Labels.of({ i: '1' }),
-          presence: Uint8Array.of(1, 0, 1),
+          runs: [0, 1, 2, 3],
           columns: [
             [2, 2],
             [3, 300],
@@ -136,7 +136,7 @@ holds<Fragment>(
             [1, 0],
             [0, 297],
             [2, 2],
-          ].map(([first = 0, last = 0]) => Float64Array.of(first, 0, last)),
+          ].map((values) => Float64Array.from(values)),
         },
       },
     ],

@@ -220,8 +220,8 @@ const fragment: Fragment = {
     {
       labels: Labels.of({ place: 'Zürich' }),
       first: labels,
-      presence: Uint8Array.of(0, 1, 0, 1),
-      columns: [Float64Array.of(0, 1.5, 0, -0.1), Float64Array.of(0, 3, 0, 3)],
+      runs: [1, 2, 3, 4],
+      columns: [Float64Array.of(1.5, -0.1), Float64Array.of(3, 3)],
     },
   ],
 };
