@@ -54,6 +54,8 @@ export class SpreadStore {
       next,
       cancel: () => undefined,
       forgetSurvey: () => undefined,
+      // This plan has no rounds of agreement, like a cluster with an older member.
+      ownShare: () => undefined,
     } satisfies Handlers);
     this.#main = new RpcPeer(workerEnd);
   }
