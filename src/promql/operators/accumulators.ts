@@ -78,7 +78,7 @@ export class FoldAccumulator implements Accumulator {
       const end = Math.min(endPresent, tile.end);
       if (hasGaps) countMarked(tile, presence);
       else countRun(tile, first, end);
-      tile.slots.add?.(tile.base, row, first, end);
+      tile.slots.add?.(tile.base, row, first, end, hasGaps);
       first = end < endPresent ? row.presentFrom(end) : -1;
     }
   }

@@ -7,7 +7,7 @@ import type { Row } from './operator.ts';
 /** Many slots, in flat columns. The methods work on the steps from `first` to before `end`. The slot of a step is `base + step`. */
 export interface Slots {
   /** Left out if the number of values is all that matters. */
-  add?(base: number, row: Row, first: number, end: number): void;
+  add?(base: number, row: Row, first: number, end: number, hasGaps: boolean): void;
   /** Replaces the numbers of values in `values` by the results. Left out if they are the results. */
   read?(base: number, values: Float64Array, first: number, end: number): void;
   /** The columns that other nodes need to go on. Throws PARTIAL_INEXACT if they depend on the order of the values. */
@@ -45,11 +45,16 @@ class SumSlots implements Slots {
     this.#compensations = new Float64Array(slotsCount);
   }
 
-  add(base: number, { values, presence }: Row, first: number, end: number): void {
+  add(base: number, { values, presence }: Row, first: number, end: number, hasGaps: boolean): void {
+    // A look at `presence` would make the usual sum a fifth slower.
+    if (!hasGaps) return this.#addRun(base, values, first, end);
+    for (let step = first; step < end; step++) if (presence[step] === 1) this.#addRun(base, values, step, step + 1);
+  }
+
+  #addRun(base: number, values: Float64Array, first: number, end: number): void {
     const sums = this.#sums;
     const compensations = this.#compensations;
     for (let step = first; step < end; step++) {
-      if (presence[step] === 0) continue;
       const at = base + step;
       const value = values[step] as number;
       const sum = sums[at] as number;

@@ -19,12 +19,19 @@ export function forEachRun(runs: StepRuns, visit: (first: number, end: number) =
 
 /** The steps at which `presence` is 1. */
 export function runsOf(presence: Uint8Array): StepRuns {
-  const runs: number[] = [];
-  const end = presence.lastIndexOf(1) + 1;
-  if (end === 0) return runs;
-  for (let step = presence.indexOf(1); step < end; step++) if (presence[step] !== (runs.length & 1)) runs.push(step);
-  // The copy has no spare capacity.
-  return runs.concat(end);
+  const [first, end] = [presence.indexOf(1), presence.lastIndexOf(1) + 1];
+  if (end === 0) return [];
+  // The loops have no branch on a mark, because the CPU cannot predict the marks that a filter leaves.
+  let boundsCount = 2;
+  for (let step = first + 1; step < end; step++)
+    boundsCount += (presence[step] as number) ^ (presence[step - 1] as number);
+  const runs = Array<number>(boundsCount);
+  for (let step = first, next = 0; step < end; step++) {
+    runs[next] = step;
+    next += (presence[step] as number) ^ (next & 1);
+  }
+  runs[boundsCount - 1] = end;
+  return runs;
 }
 
 export function stepsIn(runs: StepRuns): number[] {
