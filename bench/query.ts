@@ -7,6 +7,7 @@ import type { Dispatcher } from 'undici';
 import { dayMs, hourMs, minuteMs, secondMs } from '../src/base/index.ts';
 import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import { directoryBytes } from '../test/support/usage.ts';
+import { benchFirstCount } from './first-count.ts';
 import { openClient } from './load/client.ts';
 import { sendTo } from './load/sender.ts';
 import type { Peer } from './peer.ts';
@@ -296,7 +297,7 @@ export async function benchQueryLatency(options: BenchOptions, names: RegExp): P
       rows.push(...(await benchStage(options, stage, names)));
     }
   }
-  return rows;
+  return names.test('Q6') ? [...rows, ...(await benchFirstCount(options))] : rows;
 }
 
 /** Adds the mean of the ten queries, which are the first rows. */

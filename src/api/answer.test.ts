@@ -518,3 +518,13 @@ interface ExplainedJson {
   readonly samplesRead: number;
   readonly parts: readonly ExplainedJson[];
 }
+
+test('a search can be ended after the storage has listed the values', async () => {
+  const queryable = upAndTotal();
+  const list = queryable.labelValues.bind(queryable);
+  let state: 'run' | 'timeout' = 'run';
+  queryable.labelValues = (...request) => list(...request).finally(() => (state = 'timeout'));
+  const control = (): LimitedQueryControl => new LimitedQueryControl({ state: () => state });
+  const { text } = await ask('search_metric_names', 'search[]=up', { control }, testContext(queryable));
+  assert.equal(JSON.parse(text).errorType, 'timeout');
+});

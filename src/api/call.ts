@@ -58,7 +58,7 @@ export interface ApiView extends SeriesView {
   /** Metadata that this node has received for these metric families. */
   metadataOf(metrics: readonly string[]): Promise<MetadataPage['entries']>;
   ruleReports(): Promise<GatheredReports>;
-  tsdbStatus(rowsMax: number): Promise<TsdbStatus>;
+  tsdbStatus(rowsMax: number, check: () => void): Promise<TsdbStatus>;
   /** The parts of this node, sorted by time. */
   parts(): Promise<readonly PartEntry[]>;
 }

@@ -15,12 +15,13 @@ export function answerParseQuery({ parse }: QueryContext, { parameters }: ApiCal
 const tsdbRowsDefault = 10;
 const tsdbRowsMax = 10_000;
 
-export async function answerTsdb(context: QueryContext, { parameters }: ApiCall): Promise<AnswerChunks> {
+export async function answerTsdb(context: QueryContext, call: ApiCall): Promise<AnswerChunks> {
   const errorText = 'limit must be a positive number';
-  const rowsCount = parameters.integer('limit', tsdbRowsDefault, errorText);
+  const rowsCount = call.parameters.integer('limit', tsdbRowsDefault, errorText);
   if (rowsCount < 1) throw new ApiError('bad_data', errorText);
   if (rowsCount > tsdbRowsMax) throw new ApiError('bad_data', `limit must not exceed ${tsdbRowsMax}`);
-  const status = await context.view.tsdbStatus(rowsCount);
+  const control = call.control(undefined);
+  const status = await context.view.tsdbStatus(rowsCount, () => control.check());
   const rows = (list: readonly CardinalityRow[]): readonly CardinalityRow[] => list.slice(0, rowsCount);
   return dataJson({
     headStats: {

@@ -1,7 +1,7 @@
 // /federate: the latest sample of each matching series, for a Prometheus that scrapes it. As in Prometheus, samples are
 // valid for five minutes, and series that have ended are left out. Series without the label `instance` get an empty
 // one. Otherwise, a Prometheus with `honor_labels` would add its own.
-import { minuteMs } from '../base/index.ts';
+import { type Check, mapChecked, minuteMs, sortChecked } from '../base/index.ts';
 import {
   compareUtf8,
   customBoundsSchema,
@@ -10,7 +10,7 @@ import {
   metricNameLabel,
   SampleBuffer,
 } from '../model/index.ts';
-import type { SelectedSeries } from '../promql/index.ts';
+import type { QueryControl, SelectedSeries } from '../promql/index.ts';
 import type * as PromqlNumbers from '../promql/numbers/index.ts';
 import {
   classicBuckets,
@@ -49,15 +49,17 @@ export async function answerFederate(
 ): Promise<{ readonly chunks: AnswerChunks; readonly headers: Readonly<Record<string, string>> }> {
   call.parameters.checkForm();
   const format = chooseExposition(call.acceptHeader);
-  const found = withLabels(await latestSamples(context, call), new Labels(call.federatedLabels ?? []));
+  const control = call.control(undefined);
+  const check = (): void => control.check();
+  const found = withLabels(await latestSamples(context, call, control), new Labels(call.federatedLabels ?? []), check);
   // Throws if the client demands a complete answer. Otherwise missing samples can't be told: the format has no warnings.
   completeness(context, call);
-  const families = familiesOf(found, format);
+  const families = familiesOf(found, format, check);
   const chunks = format.kind === 'text' ? textChunks(families, context.numbers) : protobufChunks(families);
   return { chunks, headers: { 'content-type': format.contentType, vary: 'accept, accept-encoding' } };
 }
 
-async function latestSamples(context: QueryContext, call: ApiCall): Promise<LatestSample[]> {
+async function latestSamples(context: QueryContext, call: ApiCall, control: QueryControl): Promise<LatestSample[]> {
   const range = { startMs: call.nowMs - lookbackMs, endMs: call.nowMs };
   const requests = call.parameters.all('match[]').map((text) => {
     try {
@@ -66,7 +68,6 @@ async function latestSamples(context: QueryContext, call: ApiCall): Promise<Late
       throw withoutParameterName(error);
     }
   });
-  const control = call.control(undefined);
   const samples = new SampleBuffer(256, (additional) => control.addBytes(16 * additional));
   /** By labels, because several selectors may match the same series. */
   const found = new Map<string, LatestSample | undefined>();
@@ -84,14 +85,14 @@ async function latestSamples(context: QueryContext, call: ApiCall): Promise<Late
 }
 
 /** A series that was stored with these labels, and goes on without them, is one. Its newer sample counts. */
-function withLabels(found: LatestSample[], added: Labels): LatestSample[] {
+function withLabels(found: LatestSample[], added: Labels, check: Check): LatestSample[] {
   if (added.size === 0) return found;
-  const labelled = found.map((each) => ({
+  const label = (each: LatestSample): LatestSample => ({
     ...each,
     labels: Labels.of([...added.entries(), ...each.labels.entries()]),
-  }));
-  const oldestFirst = labelled.sort((a, b) => a.timeMs - b.timeMs);
-  return [...new Map(oldestFirst.map((each) => [each.labels.key(), each])).values()];
+  });
+  const oldestFirst = mapChecked(found, label, check).sort((a, b) => a.timeMs - b.timeMs);
+  return [...new Map(mapChecked(oldestFirst, (each) => [each.labels.key(), each] as const, check)).values()];
 }
 
 /** Undefined if there is no sample, if the series has ended, or if it has no name. */
@@ -113,16 +114,19 @@ function latestOf(series: SelectedSeries, samples: SampleBuffer): LatestSample |
 }
 
 /** Sorted by name. If floats and histograms have the same name, each kind gets a family. */
-function familiesOf(found: LatestSample[], { kind, escaping }: ExpositionFormat): Family[] {
+function familiesOf(found: LatestSample[], { kind, escaping }: ExpositionFormat, check: Check): Family[] {
   // The text format has no native histograms. Those with custom bounds become classic ones.
   const shown = found.filter(
     ({ value }) => kind === 'protobuf' || typeof value === 'number' || value.schema === customBoundsSchema,
   );
-  shown.sort(
+  sortChecked(
+    shown,
     (a, b) => compareUtf8(a.name, b.name) || compareUtf8(a.type, b.type) || Labels.compare(a.labels, b.labels),
+    check,
   );
   const families: { name: string; type: MetricFamilyType; stored: string; metrics: FamilyMetric[] }[] = [];
   for (const { name, labels, type, timeMs, value } of shown) {
+    check();
     let family = families.at(-1);
     if (family?.stored !== name || family.type !== type) {
       family = { name: escapeName(name, escaping), type, stored: name, metrics: [] };

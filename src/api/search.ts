@@ -1,7 +1,7 @@
 // /api/v1/search/metric_names, label_names and label_values: names and values that match a typed text, for editors with
 // completion. The answer consists of lines of JSON: batches of results, then whether there are more.
 import { errorMessage, hourMs } from '../base/index.ts';
-import type { LabelRequest } from '../promql/index.ts';
+import type { LabelRequest, QueryControl } from '../promql/index.ts';
 import { metricNameLabel } from '../model/index.ts';
 import type { MetadataPage } from '../storage/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, type QueryContext } from './call.ts';
@@ -44,7 +44,8 @@ export async function answerSearch(context: QueryContext, call: ApiCall): Promis
   }
   const batchSize = Math.min(positive(parameters, 'batch_size', batchSizeDefault), limit, batchSizeMax);
   const includesMetadata = endpoint === 'search_metric_names' && flag(parameters, 'include_metadata', false);
-  const found = order(matching(await searchedTexts(context, call, request), terms));
+  const control = call.control(undefined);
+  const found = order(matching(await searchedTexts(context, call, request, control), terms, control));
   const shown = found.slice(0, limit);
   const metadata = includesMetadata ? await metadataOf(context, shown) : undefined;
   const field = endpoint === 'search_label_values' ? 'value' : 'name';
@@ -75,12 +76,17 @@ function searchedRange(context: QueryContext, call: ApiCall): LabelRequest {
   return { selectors, startMs, endMs };
 }
 
-async function searchedTexts(context: QueryContext, call: ApiCall, request: LabelRequest): Promise<string[]> {
+async function searchedTexts(
+  context: QueryContext,
+  call: ApiCall,
+  request: LabelRequest,
+  control: QueryControl,
+): Promise<string[]> {
   const { view } = context;
-  if (call.endpoint === 'search_label_names') return view.labelNames(request, call.control(undefined));
+  if (call.endpoint === 'search_label_names') return view.labelNames(request, control);
   const label = call.endpoint === 'search_metric_names' ? metricNameLabel : call.parameters.get('label');
   if (label === '') throw new ApiError('bad_data', 'missing required parameter "label"');
-  return view.labelValues(label, request, call.control(undefined));
+  return view.labelValues(label, request, control);
 }
 
 function readTerms(parameters: Parameters): SearchTerms {
@@ -141,9 +147,10 @@ function positive(parameters: Parameters, name: string, fallback: number): numbe
   return value;
 }
 
-function matching(texts: readonly string[], terms: SearchTerms): Found[] {
+function matching(texts: readonly string[], terms: SearchTerms, control: QueryControl): Found[] {
   const match = textMatch(terms);
   return texts.flatMap((text) => {
+    control.check();
     const score = match(text);
     return score === undefined ? [] : [{ text, score }];
   });

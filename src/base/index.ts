@@ -2,6 +2,7 @@ export { assert, AssertionFailure, present, unreachable } from './assert.ts';
 export { discard, discardIfLarge, discardUnlessPooled, isLarge } from './buffers.ts';
 export { failTestUnlessPlanted, fallBackTo, isBug, onBug, reportIfBug, settleAll } from './bugs.ts';
 export { ByteReader, ByteWriter, compareBytes, signed, utf8Text } from './bytes.ts';
+export { type Check, mapChecked, noCheck, sortChecked, throttled } from './checks.ts';
 export { editDistance, nearName } from './edit-distance.ts';
 export type { ErrorCode, SystemCode } from './error-codes.ts';
 export { codeOf, errorMessage, errorText, hasCode, isInterruption, receivedCode, TimbalaError } from './errors.ts';

@@ -116,4 +116,20 @@ export {
   type SettingSource,
   whereLimitsChange,
 } from './setting-places.ts';
-export { bytesOfIndexes, bytesOfLabels, derivedList, factOf, ListFacts, withFacts } from './list-facts.ts';
+export {
+  bytesOfIndexes,
+  bytesOfLabels,
+  type LabelColumn,
+  columnOf,
+  derivedList,
+  factOf,
+  fingerprintsOf,
+  type ListColumns,
+  ListFacts,
+  listWithout,
+  noteFact,
+  pickedList,
+  someHave,
+  sortedList,
+  withFacts,
+} from './list-facts.ts';

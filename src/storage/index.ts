@@ -40,7 +40,9 @@ export { defaultIngesterLimits, type IngesterLimits } from './ingester/limits.ts
 export { MetadataFile } from './ingester/metadata-file.ts';
 export type { MetadataDifference } from './ingester/metadata-store.ts';
 export { Reader } from './reader/reader.ts';
-export { type ReadControl, type ReadRequest, ReadSession } from './reader/session.ts';
+export type { ReadRequest } from './reader/selection.ts';
+export { ReadSession } from './reader/session.ts';
+export type { ReadControl } from './reader/view.ts';
 export { CellReader } from './partitions/cell-reader.ts';
 export type { PieceCommits } from './compactor/piece-commits.ts';
 export { PieceFiles } from './pieces/piece-files.ts';

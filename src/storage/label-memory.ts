@@ -14,11 +14,13 @@ const usualTextLength = 64;
  */
 export function longTextBytes({ pairs }: Labels, neighbour?: Labels): number {
   let bytes = 0;
-  for (let i = 1; i < pairs.length; i += 2) {
-    const text = pairs[i] as string;
-    if (text.length > usualTextLength && text !== neighbour?.pairs[i]) bytes += text.length;
-  }
+  for (let i = 1; i < pairs.length; i += 2) bytes += longValueBytes(pairs[i] as string, neighbour?.pairs[i]);
   return bytes;
+}
+
+/** The same for one value. */
+export function longValueBytes(value: string, neighbour: string | undefined): number {
+  return value.length > usualTextLength && value !== neighbour ? value.length : 0;
 }
 
 /** Memory of a name or value in a list. */

@@ -241,7 +241,7 @@ export class HeadFrame {
 
   /** Like HeadReader.readSeries, for the series with this index in the frame. */
   read(index: number, startMs: number, endMs: number, into: SampleSink): number {
-    assert(index < this.seriesCount, `series ${index} is in the frame`);
+    assert(index < this.seriesCount, 'the series is in the frame');
     const start = this.#view.getUint32(8 + index * 4, true);
     const end = this.#view.getUint32(12 + index * 4, true);
     if (start > end || end > this.#bytes.length || end - start > outlineBytesMax) {

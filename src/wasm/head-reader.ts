@@ -227,6 +227,17 @@ export class HeadReader {
     return this.#pairText(pairId, 0);
   }
 
+  /** Whether a pair has this label name. Allocates nothing. */
+  isPairOfName(pairId: number, name: Uint8Array): boolean {
+    const { exports } = this.#kernel;
+    if (exports.pairTextBytes(pairId, 0) !== name.length) return false;
+    const { address } = this.#scratch(name.length);
+    exports.copyPairText(pairId, 0, address);
+    const { bytes } = this.#kernel;
+    for (let i = 0; i < name.length; i++) if (bytes[address + i] !== name[i]) return false;
+    return true;
+  }
+
   #pairText(pairId: number, value: 0 | 1): Uint8Array<ArrayBuffer> {
     assert(pairId < this.#kernel.pairsCount, `label pair ${pairId} is registered`);
     const bytes = this.#kernel.exports.pairTextBytes(pairId, value) >>> 0;

@@ -1,9 +1,9 @@
-// The labels that a query finds count against its memory limit at once, however long they are and however many parts they are in. Then only
+// The labels that a query reads count against its memory limit at once, however long they are and however many parts they are in. Then only
 // the query fails at its limit, not the worker with all its other queries.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { mib } from '../../src/base/index.ts';
-import { Labels, Matcher } from '../../src/model/index.ts';
+import { columnOf, Labels, Matcher } from '../../src/model/index.ts';
 import type { ReadSession } from '../../src/storage/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
@@ -58,11 +58,14 @@ suite('the memory that a query is charged for labels', () => {
   test('includes long labels', async () => {
     const world = await openParts(5000);
     const textBytes = 5000 * seriesCount;
-    const selected = await chargedBytes(world, (session, control) =>
-      session.select([{ matchers: flood, startMs: 0, endMs: 4e12 }], control),
-    );
-    assert.equal(selected.result[0]?.series.length, seriesCount);
-    assert.ok(selected.bytes >= textBytes, `${selected.bytes} bytes for samples`);
+    for (const isWhole of [false, true]) {
+      const selected = await chargedBytes(world, async (session, control) => {
+        const series = (await session.select([{ matchers: flood, startMs: 0, endMs: 4e12 }], control))[0]?.series ?? [];
+        return isWhole ? series.map(({ labels }) => labels) : Array.from(series.keys(), columnOf(series, 'id'));
+      });
+      assert.equal(selected.result.length, seriesCount);
+      assert.ok(selected.bytes >= textBytes, `${selected.bytes} bytes for samples`);
+    }
     const listed = await chargedBytes(world, (session, control) => session.series(everything, control));
     assert.equal(listed.result.length, seriesCount);
     assert.ok(listed.bytes >= textBytes, `${listed.bytes} bytes for series`);

@@ -1,8 +1,8 @@
 // Computes the digests of this node's share of a comparison (slice-digests.ts).
 import { holdsPartition } from '../../base/index.ts';
-import { type ReadSegment, SampleBuffer } from '../../model/index.ts';
+import { fingerprintsOf, type ReadSegment, SampleBuffer } from '../../model/index.ts';
 import type { ReadControl, Reader, ReadSession } from '../../storage/index.ts';
-import { fingerprintsOf, fingerprintWords, partitionAt } from './fingerprints.ts';
+import { fingerprintWords, partitionAt } from './fingerprints.ts';
 import { firstAtLeast, SegmentRanges } from './segment-ranges.ts';
 import { encodeSlices, type Slice, slicesOf } from './slice-digests.ts';
 import type { WantedDigests } from './wanted.ts';
@@ -23,8 +23,9 @@ export async function answerDigests(
     slices.push(slice);
   }
   const ranges = new SegmentRanges(segments);
-  const series = (await session.select([{ matchers, ...ranges.extent }], control))[0]?.series ?? [];
-  const fingerprints = fingerprintsOf(reader, series);
+  const series = (await ranges.select(session, [{ matchers, ...ranges.extent }], control))[0]?.series ?? [];
+  if (series.length === 0) return encodeSlices(slices);
+  const fingerprints = fingerprintsOf(series);
   const samples = new SampleBuffer(0, (additional) => control.addBytes(sampleBytes * additional));
   const words = new Int32Array(fingerprintWords);
   const fingerprint = new Uint8Array(words.buffer);

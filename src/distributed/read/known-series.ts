@@ -1,9 +1,9 @@
 // The series that the asking node has already, each as a fingerprint and a digest of the requested samples
 // (docs/formats/digests.md). Other nodes leave out series with equal samples, which most copies are.
-import { type ReadSegment, SampleBuffer } from '../../model/index.ts';
+import { fingerprintsOf, type ReadSegment, SampleBuffer } from '../../model/index.ts';
 import type { SelectedSeries } from '../../promql/index.ts';
 import type { Reader } from '../../storage/index.ts';
-import { fingerprintsOf, fingerprintWords, partitionAt } from './fingerprints.ts';
+import { fingerprintWords, partitionAt } from './fingerprints.ts';
 import { keepRanges, SegmentRanges } from './segment-ranges.ts';
 
 const entryWords = 2 * fingerprintWords;
@@ -35,7 +35,7 @@ export function knownSeries(
   return requests.map((series) => {
     if (series.length === 0) return nothingKnown;
     const entries = new Int32Array(series.length * entryWords);
-    const fingerprints = fingerprintsOf(reader, series);
+    const fingerprints = fingerprintsOf(series);
     let count = 0;
     series.forEach((one, index) => {
       const within = ranges.of(partitionAt(fingerprints, index));

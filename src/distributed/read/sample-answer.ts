@@ -1,7 +1,7 @@
 // Encodes the samples of this node's share of a read, frame by frame. Series that the asking node has already are left out.
-import { encodeLabels } from '../../model/index.ts';
+import { fingerprintsOf } from '../../model/index.ts';
 import type { ReadControl, Reader, ReadSession } from '../../storage/index.ts';
-import { fingerprintsOf, partitionAt } from './fingerprints.ts';
+import { partitionAt } from './fingerprints.ts';
 import { entryOf, KnownSeries } from './known-series.ts';
 import { SampleFrameWriter } from './sample-frame.ts';
 import type { SegmentRanges } from './segment-ranges.ts';
@@ -17,20 +17,14 @@ export async function* answerSamples(
   ranges: SegmentRanges,
   control: ReadControl,
 ): AsyncGenerator<Uint8Array<ArrayBuffer>, void, undefined> {
-  const { extent } = ranges;
-  const clipped = requests.map(({ matchers, startMs, endMs }) => ({
-    matchers,
-    startMs: Math.max(startMs, extent.startMs),
-    endMs: Math.min(endMs, extent.endMs),
-  }));
-  const selections = await session.select(clipped, control);
+  const selections = await ranges.select(session, requests, control);
   const writer = new SampleFrameWriter();
   const sparing = new SparingReader();
   const { samples, rollups } = sparing;
   let lookedAtCount = 0;
   for (const [request, { series }] of selections.entries()) {
     if (series.length === 0) continue;
-    const fingerprints = fingerprintsOf(reader, series);
+    const fingerprints = fingerprintsOf(series);
     const knownHere = known?.[request] && new KnownSeries(known[request]);
     for (const [i, one] of series.entries()) {
       // Series that the other node knows produce no frames, so a long run of them must let other reads continue.
@@ -39,10 +33,9 @@ export async function* answerSamples(
         control.check();
       }
       const within = ranges.of(partitionAt(fingerprints, i));
-      if (within.length === 0) continue;
       sparing.read(one, within, requests[request]?.spare);
       if (samples.count === 0 || knownHere?.has(entryOf(reader, fingerprints, i, samples))) continue;
-      const labelBytes = encodeLabels(one.labels);
+      const labelBytes = one.labelBytes();
       for (let from = 0; from < rollups.count;) {
         from = writer.addRollups(request, labelBytes, rollups, from);
         if (writer.isFull) yield writer.take();

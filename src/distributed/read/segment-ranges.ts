@@ -2,6 +2,7 @@
 import { partitionsBytes, holdsPartition } from '../../base/index.ts';
 import type { ReadSegment, SampleBuffer } from '../../model/index.ts';
 import type { TimeRange } from '../../promql/index.ts';
+import type { ReadControl, ReadRequest, ReadSession } from '../../storage/index.ts';
 
 const keyBitsMax = 16;
 
@@ -31,6 +32,26 @@ export class SegmentRanges {
       for (let i = 0; i < partitions.length; i++) all[i] = (all[i] as number) | (partitions[i] as number);
     }
     return all;
+  }
+
+  /** The ranges that all `partitions` share. Undefined if they may differ. */
+  get common(): readonly TimeRange[] | undefined {
+    return this.#segments.length === 1 ? [this.extent] : undefined;
+  }
+
+  /** Selects the series of `partitions` within `extent`. */
+  select(
+    session: ReadSession,
+    requests: readonly ReadRequest[],
+    control: ReadControl,
+  ): ReturnType<ReadSession['select']> {
+    const { extent } = this;
+    const clipped = requests.map(({ matchers, startMs, endMs }) => ({
+      matchers,
+      startMs: Math.max(startMs, extent.startMs),
+      endMs: Math.min(endMs, extent.endMs),
+    }));
+    return session.select(clipped, control, this.partitions);
   }
 
   /** Ascending. Adjacent ranges are joined. */

@@ -2,6 +2,7 @@
 // it.
 import {
   derivedList,
+  fingerprintsOf,
   type Labels,
   type ReadSegment,
   type RollupField,
@@ -17,19 +18,15 @@ import type {
   TimeRange,
 } from '../../promql/index.ts';
 import type { ReadControl, Reader, ReadSession } from '../../storage/index.ts';
-import { fingerprintsOf, partitionAt } from './fingerprints.ts';
+import { partitionAt } from './fingerprints.ts';
 import { keepRanges, SegmentRanges } from './segment-ranges.ts';
 
 export class SegmentSession implements Queryable, StoredShare {
   readonly #session: ReadSession;
   readonly #ranges: SegmentRanges;
-  readonly #reader: Pick<Reader, 'partitionOf' | 'fingerprint'>;
+  readonly #reader: Pick<Reader, 'fingerprint'>;
 
-  constructor(
-    session: ReadSession,
-    segments: readonly ReadSegment[],
-    reader: Pick<Reader, 'partitionOf' | 'fingerprint'>,
-  ) {
+  constructor(session: ReadSession, segments: readonly ReadSegment[], reader: Pick<Reader, 'fingerprint'>) {
     this.#session = session;
     this.#ranges = new SegmentRanges(segments);
     this.#reader = reader;
@@ -40,21 +37,12 @@ export class SegmentSession implements Queryable, StoredShare {
   }
 
   async select(requests: readonly SelectRequest[], control: ReadControl): Promise<{ series: SelectedSeries[] }[]> {
-    const { extent } = this.#ranges;
-    const clipped = requests.map(({ matchers, startMs, endMs }) => ({
-      matchers,
-      startMs: Math.max(startMs, extent.startMs),
-      endMs: Math.min(endMs, extent.endMs),
-    }));
-    const selections = await this.#session.select(clipped, control);
+    const selections = await this.#ranges.select(this.#session, requests, control);
     return selections.map(({ series }) => ({ series: this.#shown(series) }));
   }
 
-  /** Ignores the limit, which the storage would apply before the other partitions are left out. */
-  async series(request: LabelRequest, control: ReadControl): Promise<Labels[]> {
-    const asked = { ...this.#within(request), limit: undefined, partitions: this.#ranges.partitions };
-    const all = await this.#session.series(asked, control);
-    return all.filter((labels) => this.#ranges.of(this.#reader.partitionOf(labels)).length > 0);
+  series(request: LabelRequest, control: ReadControl): Promise<Labels[]> {
+    return this.#session.series({ ...this.#within(request), partitions: this.#ranges.partitions }, control);
   }
 
   /** Names and values come from all partitions. This does not change the union of all shares, and avoids a look at each series. */
@@ -72,14 +60,15 @@ export class SegmentSession implements Queryable, StoredShare {
   }
 
   #shown(series: readonly SelectedSeries[]): SelectedSeries[] {
-    const shown: SelectedSeries[] = [];
-    if (series.length === 0) return shown;
-    const fingerprints = fingerprintsOf(this.#reader, series);
-    series.forEach((one, index) => {
-      const ranges = this.#ranges.of(partitionAt(fingerprints, index));
-      if (ranges.length > 0) shown.push(new SeriesInRanges(one, ranges));
-    });
-    return shown.length === series.length ? derivedList(series, shown) : shown;
+    if (series.length === 0) return [];
+    const { common } = this.#ranges;
+    let fingerprints: Int32Array | undefined;
+    const rangesAt = (index: number): readonly TimeRange[] =>
+      common ?? this.#ranges.of(partitionAt((fingerprints ??= fingerprintsOf(series)), index));
+    return derivedList(
+      series,
+      series.map((one, index) => new SeriesInRanges(one, rangesAt(index))),
+    );
   }
 }
 

@@ -1,14 +1,28 @@
 // The series of one node's share, for an aggregation. Unlike series-view.ts, this can unite nothing, because the other variants of a series
 // (census.ts) may be on other nodes. It gives the stored series that are whole series of the query.
 import { TimbalaError } from '../../base/index.ts';
-import { isCompanion, Labels, type Matcher, valueKindLabel } from '../../model/index.ts';
+import {
+  columnOf,
+  factOf,
+  isCompanion,
+  type Labels,
+  listWithout,
+  type Matcher,
+  pickedList,
+  type RollupField,
+  type Rollups,
+  type SampleBuffer,
+  someHave,
+  sortedList,
+  valueKindLabel,
+} from '../../model/index.ts';
 import { samplesOf, uniteKinds } from '../kinds/united-kinds.ts';
 import { sampleBytes } from '../operators/loaded-series.ts';
 import { CoverageReader } from '../pairs/coverage.ts';
 import type { ReplicaLabels } from '../pairs/replica-labels.ts';
 import { neighbourMs } from '../pairs/shown-samples.ts';
 import { widened } from '../pairs/unite-copies.ts';
-import type { Queryable, QueryControl, SelectedSeries, SelectRequest } from '../queryable.ts';
+import type { Queryable, QueryControl, SelectedSeries, SelectRequest, TimeRange } from '../queryable.ts';
 import { withRollups } from '../rollups/rolled-up-series.ts';
 import { Census, type Cohort } from './census.ts';
 import type { Leads } from './leads.ts';
@@ -45,13 +59,20 @@ export class ShareSeries {
   /** All series. Throws READ_SCATTERED unless they are of one variant, without replica labels. Other nodes may still have another. */
   async alike(request: SelectRequest, control: QueryControl): Promise<readonly SelectedSeries[]> {
     const stored = await this.#select(request, control);
-    const [first] = stored;
-    if (!first) return stored;
-    const hasHistograms = isCompanion(first.labels);
-    if (stored.some(({ labels }) => isCompanion(labels) !== hasHistograms || this.#replica?.areOn(labels)))
-      throw scattered();
-    this.#name(this.#variantOf(first));
+    if (stored.length === 0) return stored;
+    const variant = factOf(stored, `the variant by ${this.#hidden.join()}`, () => this.#onlyVariantOf(stored));
+    if (!variant) throw scattered();
+    this.#name(variant);
     return withRollups(uniteKinds(stored, refuseLack), request, control);
+  }
+
+  #onlyVariantOf(stored: readonly SelectedSeries[]): Labels | undefined {
+    const kindAt = columnOf(stored, valueKindLabel);
+    const areFloats = kindAt(0) === '';
+    const isMixed = stored.some((_, index) => (kindAt(index) === '') !== areFloats);
+    return isMixed || someHave(stored, this.#replica?.names ?? [])
+      ? undefined
+      : this.#variantOf(stored[0] as SelectedSeries);
   }
 
   /** The series whose lead is here, with the labels that queries see. */
@@ -61,22 +82,31 @@ export class ShareSeries {
     control: QueryControl,
     pause: Pause,
   ): Promise<readonly SelectedSeries[]> {
+    const led = uniteKinds(await this.#leading(await this.#select(request, control), leads, pause), refuseLack);
+    const shown = led.map((series) => new LedSeries(series, this.#hidden));
+    return withRollups(sortedList(listWithout(led, shown, this.#hidden)), request, control);
+  }
+
+  async #leading(stored: readonly SelectedSeries[], leads: Leads, pause: Pause): Promise<SelectedSeries[]> {
     const listed = new Map<bigint, Labels | 'none'>(leads.leadless.map((id) => [id, 'none']));
     for (const { variant, ids } of leads.others) for (const id of ids) listed.set(id, variant);
+    const columns = this.#hidden.map((name) => ({ name, valueAt: columnOf(stored, name) }));
+    const isOf = (lead: Labels, index: number): boolean =>
+      columns.every(({ name, valueAt }) => valueAt(index) === lead.get(name));
+    // Without exceptions, the choice depends only on labels, and can be kept.
+    if (listed.size === 0) {
+      const step = `led by ${leads.usual.key()} of ${this.#hidden.join()}`;
+      return pickedList(stored, step, () => [...stored.keys()].filter((index) => isOf(leads.usual, index)));
+    }
     const led: SelectedSeries[] = [];
-    for (const series of await this.#select(request, control)) {
-      const lead = (listed.size > 0 ? listed.get(this.#idOf(series)) : undefined) ?? leads.usual;
+    for (const [index, series] of stored.entries()) {
+      const lead = listed.get(this.#idOf(series)) ?? leads.usual;
       if (lead === 'none') this.#name(this.#shown(series));
-      else if (this.#hidden.every((name) => series.labels.get(name) === lead.get(name))) led.push(series);
+      else if (isOf(lead, index)) led.push(series);
       const paused = pause();
       if (paused) await paused;
     }
-    const shown = uniteKinds(led, refuseLack).map((series) => relabelled(series, this.#shown(series)));
-    return withRollups(
-      shown.sort((a, b) => Labels.compare(a.labels, b.labels)),
-      request,
-      control,
-    );
+    return led;
   }
 
   /** As in NamingFragment, of all selections so far. */
@@ -125,13 +155,31 @@ function scattered(): TimbalaError {
   return new TimbalaError('READ_SCATTERED', 'parts of pairs or histograms may be on other nodes; take a census');
 }
 
-function relabelled(series: SelectedSeries, labels: Labels): SelectedSeries {
-  return {
-    labels,
-    mayHaveHistograms: series.mayHaveHistograms === true,
-    read: (into, range) => series.read(into, range),
-    readRollups: (into, field) => (series.readRollups ? series.readRollups(into, field) : into.clear()),
-  };
+/** A series without the labels of its variant. */
+class LedSeries implements SelectedSeries {
+  readonly mayHaveHistograms: boolean;
+  readonly #series: SelectedSeries;
+  readonly #hidden: readonly string[];
+  #labels: Labels | undefined;
+
+  constructor(series: SelectedSeries, hidden: readonly string[]) {
+    this.mayHaveHistograms = series.mayHaveHistograms === true;
+    this.#series = series;
+    this.#hidden = hidden;
+  }
+
+  get labels(): Labels {
+    return (this.#labels ??= this.#series.labels.without(...this.#hidden));
+  }
+
+  read(into: SampleBuffer, range?: TimeRange): void {
+    this.#series.read(into, range);
+  }
+
+  readRollups(into: Rollups, field: RollupField): void {
+    into.clear();
+    this.#series.readRollups?.(into, field);
+  }
 }
 
 /** The coordinator then reads the samples itself. Other owners may have the histograms, and otherwise it warns. */

@@ -1,11 +1,11 @@
 // The input of an aggregation that several nodes may evaluate. Each of its series has the labels of the stored series that it is made of,
 // because their order is that of the results.
 import { TimbalaError } from '../../base/index.ts';
+import { derivedList, type Labels } from '../../model/index.ts';
 import type { PartialOperator } from '../operators/aggregation.ts';
 import type { BuildContext } from '../operators/build-context.ts';
-import { metadataLabels } from '../operators/label-subset.ts';
-import type { SourcedSeries, VectorOperator } from '../operators/operator.ts';
-import { renamed } from '../operators/series-naming.ts';
+import type { OutputSeries, SourcedSeries, VectorOperator } from '../operators/operator.ts';
+import { commonMetadata, renamed } from '../operators/series-naming.ts';
 import type { Grid } from '../plan/grid.ts';
 import type { SelectedSeries } from '../queryable.ts';
 import type { Pushable, PushableOperator } from './pushable.ts';
@@ -19,12 +19,31 @@ export function sourcedInput(
   const stored = context.selectionOf(selector).series;
   // If series were merged because their names were removed, there are fewer. They then keep their own order.
   const isOneToOne = input.series.length === stored.length;
-  const series = input.series.map((each, index) => ({
-    ...each,
-    labels: each.labels,
-    first: (isOneToOne ? stored[index]?.labels : undefined) ?? each.labels,
-  }));
-  return renamed(input, series);
+  const series = input.series.map(
+    (each, index) => new LazySourced(each, isOneToOne ? (stored[index] as SelectedSeries) : each),
+  );
+  return renamed(input, derivedList(input.series, series));
+}
+
+/** Reads labels only if they are asked for. Spreading it loses them. */
+class LazySourced implements SourcedSeries {
+  readonly dropsName: boolean;
+  readonly #output: OutputSeries;
+  readonly #source: Pick<OutputSeries, 'labels'>;
+
+  constructor(output: OutputSeries, source: Pick<OutputSeries, 'labels'>) {
+    this.dropsName = output.dropsName;
+    this.#output = output;
+    this.#source = source;
+  }
+
+  get labels(): Labels {
+    return this.#output.labels;
+  }
+
+  get first(): Labels {
+    return this.#source.labels;
+  }
 }
 
 export function isFolding(operator: PushableOperator): operator is PartialOperator {
@@ -36,11 +55,10 @@ export function isFolding(operator: PushableOperator): operator is PartialOperat
  * both have a value at the same step. Only if all series have the same name, type and unit, this cannot happen.
  */
 export function namesTakenFrom(stored: readonly SelectedSeries[], input: VectorOperator<SourcedSeries>): string {
-  const isPlain = input.series.every(({ labels, first }) => labels.size === first.size);
-  if (isPlain && input.series.length === stored.length) return '';
-  const taken = metadataLabels.map((name) => stored[0]?.labels.get(name));
-  const isCommon = stored.every(({ labels }) => metadataLabels.every((name, i) => labels.get(name) === taken[i]));
-  if (isCommon) return JSON.stringify(taken);
+  const taken = commonMetadata(stored);
+  // An input removes them from all series or from none, and changes no other label.
+  if (taken === commonMetadata(input.series)) return '';
+  if (taken !== undefined) return taken;
   throw severalMetrics();
 }
 

@@ -1,6 +1,6 @@
 // Shows queries one series for the floats, the histograms and the start timestamps of a metric. The storage keeps histograms and start
 // timestamps under companions of the series (model/companions.ts). Queries never see the companions.
-import { addPartition, partitionsBytes, partitionsCount } from '../../base/index.ts';
+import { addPartition, partitionsBytes, partitionsCount, sortChecked, throttled } from '../../base/index.ts';
 import {
   derivedList,
   factOf,
@@ -12,6 +12,7 @@ import {
   type Rollups,
   RollupUniter,
   SampleBuffer,
+  someHave,
   valueKindLabel,
 } from '../../model/index.ts';
 import type {
@@ -73,11 +74,11 @@ export class KindsQueryable implements Queryable {
   }
 
   async series(request: LabelRequest, control: QueryControl): Promise<Labels[]> {
-    return shownOf(await this.#list(request, control));
+    return shownOf(await this.#list(request, control), control);
   }
 
   async placed(request: LabelRequest, control: QueryControl): Promise<PlacedSeries[]> {
-    const series = listed(await this.#list(request, control));
+    const series = listed(await this.#list(request, control), control);
     const owners = (await this.#stored.nodesOf?.(series.flatMap(({ stored }) => stored))) ?? [];
     let next = 0;
     return series.map(({ labels, stored }) => ({
@@ -91,7 +92,7 @@ export class KindsQueryable implements Queryable {
     const found = await this.#stored.series(withSamples(request), control);
     const { limit = Infinity } = request;
     // The limit has counted floats and histograms apart: there may be more series.
-    const isCut = found.length >= limit && shownOf(found).length < limit;
+    const isCut = found.length >= limit && shownOf(found, control).length < limit;
     return isCut ? this.#list({ ...request, limit: undefined }, control) : found;
   }
 
@@ -102,7 +103,7 @@ export class KindsQueryable implements Queryable {
       addPartition(partitions, partition);
     }
     const found = await this.#stored.series({ ...withSamples(request), partitions }, control);
-    return shownOf(share === 1 ? found : ofUsualKind(found));
+    return shownOf(share === 1 ? found : ofUsualKind(found), control);
   }
 
   async labelNames(request: LabelRequest, control: QueryControl): Promise<string[]> {
@@ -147,14 +148,19 @@ function withoutExemplars(request: LabelRequest): LabelRequest {
 }
 
 /** Sorted. */
-function listed(found: readonly Labels[]): Listed[] {
-  const byKey = Map.groupBy(found, (labels) => withoutKind(labels).key());
+function listed(found: readonly Labels[], control: QueryControl): Listed[] {
+  const check = (): void => control.check();
+  const tick = throttled(check);
+  const byKey = Map.groupBy(found, (labels) => {
+    tick();
+    return withoutKind(labels).key();
+  });
   const all = Array.from(byKey.values(), (stored) => ({ labels: withoutKind(stored[0] as Labels), stored }));
-  return all.sort((a, b) => Labels.compare(a.labels, b.labels));
+  return sortChecked(all, (a, b) => Labels.compare(a.labels, b.labels), check);
 }
 
-function shownOf(found: Labels[]): Labels[] {
-  return found.some(isCompanion) ? listed(found).map(({ labels }) => labels) : found;
+function shownOf(found: Labels[], control: QueryControl): Labels[] {
+  return found.some(isCompanion) ? listed(found, control).map(({ labels }) => labels) : found;
 }
 
 /**
@@ -187,7 +193,7 @@ const kindsBytes = 56;
 
 /** Indexes into `series`, in the order of the labels that readers see. Empty if there is no companion. */
 function findKinds(series: readonly SelectedSeries[]): Kinds<number>[] {
-  if (!series.some(({ labels }) => isCompanion(labels))) return [];
+  if (!someHave(series, [valueKindLabel])) return [];
   const byKey = new Map<string, { readonly labels: Labels; floats?: number; histograms?: number; starts?: number }>();
   for (const [index, each] of series.entries()) {
     const labels = withoutKind(each.labels);

@@ -1,6 +1,6 @@
 // Makes the operator of a function call that returns an instant vector.
 import { AssertionFailure, TimbalaError } from '../../base/index.ts';
-import { factOf, Labels } from '../../model/index.ts';
+import { columnOf, factOf, Labels, metricNameLabel } from '../../model/index.ts';
 import {
   isIntegralStrategy,
   bucketFraction,
@@ -350,7 +350,7 @@ function onResult(
 ): { onResult?: (index: number, row: Row) => void } {
   const { annotations } = evaluation;
   if (node.function === 'rate' || node.function === 'increase') {
-    const names = (): string[] => [...new Set(series.map(({ labels }) => labels.metricName))];
+    const names = (): string[] => [...new Set(series.keys().map(columnOf(series, metricNameLabel)))];
     if (!factOf(series, 'may be no counters', () => names().some(isSuspiciousCounter))) return {};
     // As in Prometheus, the position of a subquery is the start of the query.
     const site = annotations.siteAt(argument.kind === 'subquery' ? 0 : argument.position.start);

@@ -1,5 +1,5 @@
 // Finds the group of each input series of an aggregation, by `by (…)` or `without (…)`.
-import { bytesOfLabels, factOf, type Labels } from '../../model/index.ts';
+import { bytesOfLabels, factOf, Labels } from '../../model/index.ts';
 import { LabelSubset } from './label-subset.ts';
 import type { OutputSeries } from './operator.ts';
 import { metadataLabels } from './label-subset.ts';
@@ -15,21 +15,26 @@ export function groupSeries(series: readonly OutputSeries[], names: readonly str
   return factOf(
     series,
     `${without ? 'without' : 'by'} ${JSON.stringify(names)}`,
-    () => groupBy(series, groupLabels(names, without)),
+    () => (names.length === 0 && !without ? oneGroup(series.length) : groupBy(series, groupLabels(names, without))),
     ({ groups, groupOf }) => bytesOfLabels(groups) + groupOf.byteLength,
   );
+}
+
+function oneGroup(seriesCount: number): Grouping {
+  return { groups: seriesCount > 0 ? [Labels.empty] : [], groupOf: new Int32Array(seriesCount) };
 }
 
 function groupBy(series: readonly OutputSeries[], subset: LabelSubset): Grouping {
   const groups: Labels[] = [];
   const indexByKey = new Map<string, number>();
   const groupOf = new Int32Array(series.length);
+  const { keyAt, labelsAt } = subset.over(series);
   // No loop, for the reason given in `fold`.
-  series.forEach(({ labels }, i) => {
-    const key = subset.keyOf(labels);
+  series.forEach((_, i) => {
+    const key = keyAt(i);
     let index = indexByKey.get(key);
     if (index === undefined) {
-      index = groups.push(subset.of(labels)) - 1;
+      index = groups.push(labelsAt(i)) - 1;
       indexByKey.set(key, index);
     }
     groupOf[i] = index;

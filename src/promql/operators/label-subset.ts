@@ -1,9 +1,16 @@
 // The subset of labels that grouping and matching use: some names, or all except some. Most series need only the key of their subset, which
 // is faster to make than the subset itself.
-import { type Labels, metricNameLabel } from '../../model/index.ts';
+import { columnOf, compareUtf8, Labels, metricNameLabel } from '../../model/index.ts';
+import type { OutputSeries } from './operator.ts';
 
 /** The labels that describe a metric. Functions that remove the metric name remove all of them. */
 export const metadataLabels: readonly string[] = [metricNameLabel, '__type__', '__unit__'];
+
+/** Like `keyOf` and `of`, by the index of a series. The keys differ from those of `keyOf`. */
+interface ListSubsets {
+  readonly keyAt: (index: number) => string;
+  readonly labelsAt: (index: number) => Labels;
+}
 
 export class LabelSubset {
   readonly #names: ReadonlySet<string>;
@@ -23,6 +30,32 @@ export class LabelSubset {
 
   of(labels: Labels): Labels {
     return labels.filter((name) => this.#keeps(name));
+  }
+
+  /** Unless the subset is an exclusion, this decodes no other labels of stored series. */
+  over(series: readonly OutputSeries[]): ListSubsets {
+    if (this.#isExclusion) {
+      const all = (index: number): Labels => (series[index] as OutputSeries).labels;
+      return { keyAt: (index) => this.keyOf(all(index)), labelsAt: (index) => this.of(all(index)) };
+    }
+    const columns = [...this.#names].sort(compareUtf8).map((name) => ({ name, valueAt: columnOf(series, name) }));
+    const keyAt = (index: number): string => {
+      let key = '';
+      for (const { valueAt } of columns) {
+        const value = valueAt(index);
+        key += columns.length === 1 ? value : `${value.length}:${value}`;
+      }
+      return key;
+    };
+    const labelsAt = (index: number): Labels => {
+      const pairs: string[] = [];
+      for (const { name, valueAt } of columns) {
+        const value = valueAt(index);
+        if (value !== '') pairs.push(name, value);
+      }
+      return pairs.length === 0 ? Labels.empty : new Labels(pairs);
+    };
+    return { keyAt, labelsAt };
   }
 
   /** Equal if and only if the subsets are equal. It includes lengths, which make it unambiguous. */

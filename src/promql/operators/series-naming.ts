@@ -1,11 +1,14 @@
 // Removes metric names from results. Most functions and operators remove the name, with the reserved labels of type and unit. Series that
 // differ only in the name then have the same labels. They become one series, and it is an error if two of them have a value at the same
 // step. With delayed name removal, a function only marks the name, and it is removed when the query ends.
-import { derivedList, factOf, Labels, metricNameLabel } from '../../model/index.ts';
+import { columnOf, derivedList, factOf, Labels, listWithout, metricNameLabel, noteFact } from '../../model/index.ts';
 import { duplicateLabelsError } from './errors.ts';
 import { metadataLabels } from './label-subset.ts';
 import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
+
+/** The fact that a list has no two equal series. If it is false, the list may have some. */
+const surelyDistinct = 'surely distinct';
 
 /** Any UTF-8 text that is not empty. The parser writes U+FFFD for bytes that are not UTF-8. */
 export function isLabelName(name: string): boolean {
@@ -39,6 +42,7 @@ class LazySeries implements OutputSeries {
 
 /** The output series of a selector. */
 export function outputsOf(series: readonly Pick<OutputSeries, 'labels'>[]): OutputSeries[] {
+  noteFact(series, surelyDistinct, () => true);
   return derivedList(
     series,
     series.map((each) => new LazySeries(each, true)),
@@ -48,16 +52,39 @@ export function outputsOf(series: readonly Pick<OutputSeries, 'labels'>[]): Outp
 /** The output series of a function that changes the meaning of the values. */
 export function dropNames(series: readonly OutputSeries[], evaluation: Evaluation): OutputSeries[] {
   if (evaluation.delayedNameRemoval) return series.map(({ labels }) => ({ labels, dropsName: true }));
-  return derivedList(
+  const dropped = listWithout(
     series,
     series.map((each) => new LazySeries(each, false)),
-    'without names',
+    metadataLabels,
   );
+  // Series of one metric stay distinct, so their other labels need not be read.
+  noteFact(
+    dropped,
+    surelyDistinct,
+    () => (areSurelyDistinct(series) && commonMetadata(series) !== undefined) || isAscending(dropped),
+  );
+  return dropped;
+}
+
+/** The name, type and unit of the series, as JSON. Undefined if they differ. */
+export function commonMetadata(series: readonly Pick<OutputSeries, 'labels'>[]): string | undefined {
+  return factOf(series, 'common metadata', () => {
+    const values = metadataLabels.map((name) => {
+      const column = columnOf(series, name);
+      const first = series.length > 0 ? column(0) : '';
+      return series.every((_, index) => column(index) === first) ? first : undefined;
+    });
+    return values.includes(undefined) ? undefined : JSON.stringify(values);
+  });
+}
+
+function areSurelyDistinct(series: readonly OutputSeries[]): boolean {
+  return factOf(series, surelyDistinct, () => isAscending(series));
 }
 
 /** Merges series with equal labels. Returns the same operator if there are none. */
 export function mergeDuplicates(operator: VectorOperator, stepsCount: number): VectorOperator {
-  if (factOf(operator.series, 'ascending', () => isAscending(operator.series))) return operator;
+  if (areSurelyDistinct(operator.series)) return operator;
   const membersByKey = new Map<string, number[]>();
   for (const [index, { labels }] of operator.series.entries()) {
     const members = membersByKey.get(labels.key());

@@ -14,6 +14,7 @@ import {
   type Rollups,
   RollupUniter,
   type SampleBuffer,
+  someHave,
 } from '../../model/index.ts';
 import type { Hints } from '../known-selectors.ts';
 import { sampleBytes } from '../operators/loaded-series.ts';
@@ -102,14 +103,13 @@ export class PairedQueryable implements Queryable {
     let isWide = requests.map(
       ({ matchers }, index) => mayUnite[index] === true && this.#known.get(matchers.join()) === true,
     );
-    const isCopy = ({ labels }: SelectedSeries): boolean => this.#replica.areOn(labels);
     const key = `copies by ${this.#replica.names.join()}`;
     for (;;) {
       const asked = requests.map((request, index) => (isWide[index] ? widened(request, neighbourMs) : request));
       const selections = await this.#inner.select(asked, control);
       const hasPairs = selections.map(
         ({ series }, index) =>
-          mayUnite[index] === true && factOf(series, key, () => series.some(checking(control, isCopy))),
+          mayUnite[index] === true && factOf(series, key, () => someHave(series, this.#replica.names)),
       );
       if (hasPairs.every((has, index) => !has || isWide[index])) {
         return isWide.includes(true) ? this.#unite(requests, selections, isWide, control) : selections;

@@ -3,17 +3,19 @@
 //
 // A reader of one tenant does not see the label, and gets the answers of a storage that has this tenant alone. A reader of several sees it,
 // because equal series would collide.
+import { mapChecked } from '../../base/index.ts';
 import {
-  bytesOfIndexes,
+  columnOf,
   defaultTenant,
-  derivedList,
   factOf,
   Labels,
+  listWithout,
   ofTenants,
   onlyTenant,
   type RollupField,
   type Rollups,
   type SampleBuffer,
+  sortedList,
   tenantLabel,
   type Tenants,
 } from '../../model/index.ts';
@@ -65,18 +67,24 @@ export function selectOfTenants(stored: Pick<Queryable, 'select'>, tenants: Tena
   };
 }
 
-/** Without the label, a set of labels may be the beginning of another one, and so come first. */
 function shownSeries(stored: readonly SelectedSeries[]): SelectedSeries[] {
-  const sort = (): number[] => {
-    const shown = stored.map(({ labels }) => withoutTenant(labels));
-    return [...shown.keys()].sort((a, b) => Labels.compare(shown[a] as Labels, shown[b] as Labels));
-  };
-  const order = factOf(stored, 'without the tenant', sort, (indexes) => bytesOfIndexes([indexes]));
-  return derivedList(
+  const shown = listWithout(
     stored,
-    order.map((index) => new ShownSeries(stored[index] as SelectedSeries)),
-    'without the tenant',
+    stored.map((each) => new ShownSeries(each)),
+    [tenantLabel],
   );
+  return factOf(stored, 'in order without the tenant', () => keepsOrder(stored)) ? shown : sortedList(shown);
+}
+
+/**
+ * A set of labels that ends with the tenant may be the beginning of another one without it, and so come first. That cannot happen if all
+ * have a later label.
+ */
+function keepsOrder(stored: readonly SelectedSeries[]): boolean {
+  const later = stored[0]?.labels.entries().find(([name]) => name > tenantLabel);
+  if (!later) return false;
+  const column = columnOf(stored, later[0]);
+  return stored.every((_, index) => column(index) !== '');
 }
 
 /** All that the view reads, except fragments: their request names its tenants. */
@@ -97,7 +105,8 @@ export function seriesOfTenants(stored: StoredSeries, tenants: Tenants): StoredS
   if (hidden === undefined) return all;
   return {
     ...all,
-    series: async (request, control) => (await all.series(request, control)).map(withoutTenant).sort(Labels.compare),
+    series: async (request, control) =>
+      mapChecked(await all.series(request, control), withoutTenant, () => control.check()).sort(Labels.compare),
     labelNames: async ({ limit, ...request }, control) => {
       const names = await all.labelNames({ ...request, limit: limit && limit + 1 }, control);
       return names.filter((name) => name !== tenantLabel);

@@ -2,10 +2,10 @@
 // worker).
 //
 // A matcher tests each value of a label only once. The result is cached, and later only new label pairs are tested, because a head never
-// removes label values.
+// removes label values. A search that its `check` ends caches nothing.
 import { LRUCache } from 'lru-cache';
-import { mib } from '../../base/index.ts';
-import { Labels, type Matcher, metricNameLabel } from '../../model/index.ts';
+import { type Check, mapChecked, mib, noCheck, throttled } from '../../base/index.ts';
+import { type LabelColumn, Labels, type Matcher, metricNameLabel } from '../../model/index.ts';
 import type { HeadReader, RefSet } from '../../wasm/index.ts';
 import { longTextBytes } from '../label-memory.ts';
 
@@ -79,21 +79,41 @@ export class HeadIndex {
   }
 
   /** References of the series that all matchers match, ascending. With `extent`, only those with samples there. */
-  select(matchers: readonly Matcher[], extent?: HeadExtent): Uint32Array<ArrayBuffer> {
-    return this.#withSet(matchers, extent, (set) => set.refs());
+  select(matchers: readonly Matcher[], extent?: HeadExtent, check = noCheck): Uint32Array<ArrayBuffer> {
+    return this.#withSet(matchers, extent, check, (set) => set.refs());
   }
 
   /**
    * Like `select` for one generation, without most of the series that have ended before `startMs`. It misses no sample that was stored
    * before the call, also while the generation is written; a range in `select` may.
    */
-  selectUnended(matchers: readonly Matcher[], slot: number, startMs: number): Uint32Array<ArrayBuffer> {
+  selectUnended(
+    matchers: readonly Matcher[],
+    slot: number,
+    startMs: number,
+    check = noCheck,
+  ): Uint32Array<ArrayBuffer> {
+    return this.#withUnended(matchers, slot, startMs, check, (set) => set.refs()) ?? noRefs;
+  }
+
+  /** The number of series that `selectUnended` would return. */
+  countUnended(matchers: readonly Matcher[], slot: number, startMs: number, check: Check): number {
+    return this.#withUnended(matchers, slot, startMs, check, (set) => set.count()) ?? 0;
+  }
+
+  #withUnended<Result>(
+    matchers: readonly Matcher[],
+    slot: number,
+    startMs: number,
+    check: Check,
+    use: (set: RefSet) => Result,
+  ): Result | undefined {
     // Many public rules ask for metrics that nobody has.
     const metric = matchers.find(({ name, operator }) => name === metricNameLabel && operator === '=')?.value;
-    if (metric && this.#reader.findPair(metricNameBytes, Buffer.from(metric)) === undefined) return noRefs;
-    return this.#withSet(matchers, undefined, (set) => {
+    if (metric && this.#reader.findPair(metricNameBytes, Buffer.from(metric)) === undefined) return undefined;
+    return this.#withSet(matchers, undefined, check, (set) => {
       set.keepUnended(slot, startMs);
-      return set.refs();
+      return use(set);
     });
   }
 
@@ -113,13 +133,51 @@ export class HeadIndex {
       const cached = cache?.get(refs[index] as number);
       if (cached) return cached;
       if (index < first || index >= first + batch.length) {
+        // Batches grow only while they are read in a row. An aggregation reads the labels of one series in each group.
+        const count = index === first + batch.length ? Math.min(4 * batch.length + 1, seriesPerBatch) : 1;
         first = index;
-        batch = this.#newLabels(refs.subarray(first, first + seriesPerBatch));
+        batch = this.#newLabels(refs.subarray(first, first + count));
       }
       const labels = batch[index - first] as Labels;
       cache?.set(refs[index] as number, labels);
       return labels;
     };
+  }
+
+  /** Like `labelsOf`, for one label. Undefined if no series of the head has it. */
+  columnOf(refs: Uint32Array, name: string): LabelColumn | undefined {
+    const nameBytes = Buffer.from(name);
+    if (this.#reader.pairsOfNameCount(nameBytes) === 0) return undefined;
+    let first = 0;
+    let batch: readonly string[] = [];
+    return (index) => {
+      if (index < first || index >= first + batch.length) {
+        first = index;
+        batch = this.#valuesOf(refs.subarray(first, first + seriesPerBatch), nameBytes);
+      }
+      return batch[index - first] as string;
+    };
+  }
+
+  #valuesOf(refs: Uint32Array, name: Uint8Array): string[] {
+    const rows = this.#reader.pairsOfAll(refs);
+    const values: string[] = [];
+    // For each place in a row, the last pair there, and its value if it has the name.
+    const [lastPairs, lastValues]: [number[], string[]] = [[], []];
+    for (let at = 0; at < rows.length;) {
+      const count = rows[at++] as number;
+      let value = '';
+      for (let i = 0; i < count && value === ''; i++) {
+        const pair = rows[at + i] as number;
+        if (pair !== lastPairs[i])
+          lastValues[i] = this.#reader.isPairOfName(pair, name) ? this.#pairText(pair).value : '';
+        lastPairs[i] = pair;
+        value = lastValues[i] as string;
+      }
+      values.push(value);
+      at += count;
+    }
+    return values;
   }
 
   /** Looks up only the pairs in which a series differs from the one before. */
@@ -152,41 +210,56 @@ export class HeadIndex {
   }
 
   /** Label names of the series that any selector matches, unordered. Without selectors: of all series. */
-  labelNames(selectors: readonly (readonly Matcher[])[], extent?: HeadExtent): string[] {
+  labelNames(selectors: readonly (readonly Matcher[])[], extent?: HeadExtent, check = noCheck): string[] {
     if (selectors.length === 0 && extent === undefined) {
       return this.#reader.labelNames().map((name) => decoder.decode(name));
     }
     const names = new Set<string>();
+    const tick = throttled(check);
     for (const matchers of atLeastOne(selectors)) {
-      this.#withSet(matchers, extent, (set) => {
-        for (const pair of set.pairs()) names.add(decoder.decode(this.#reader.pairName(pair)));
+      this.#withSet(matchers, extent, check, (set) => {
+        for (const pair of set.pairs()) {
+          tick();
+          names.add(decoder.decode(this.#reader.pairName(pair)));
+        }
       });
     }
     return [...names];
   }
 
   /** Values of a label in the series that any selector matches, unordered. Without selectors: in all series. */
-  labelValues(name: string, selectors: readonly (readonly Matcher[])[], extent?: HeadExtent): string[] {
+  labelValues(
+    name: string,
+    selectors: readonly (readonly Matcher[])[],
+    extent?: HeadExtent,
+    check = noCheck,
+  ): string[] {
     const nameBytes = Buffer.from(name);
     const pairs = new Set<number>();
     if (selectors.length === 0 && extent === undefined) {
       for (const pair of this.#reader.pairsOfName(nameBytes)) pairs.add(pair);
     } else {
       for (const matchers of atLeastOne(selectors)) {
-        this.#withSet(matchers, extent, (set) => {
+        this.#withSet(matchers, extent, check, (set) => {
           for (const pair of set.pairs(nameBytes)) pairs.add(pair);
         });
       }
     }
-    return Array.from(pairs, (pair) => this.#value(pair));
+    return mapChecked(pairs, (pair) => this.#value(pair), check);
   }
 
   #value(pair: number): string {
     return decoder.decode(this.#reader.pairValue(pair));
   }
 
-  #withSet<Result>(matchers: readonly Matcher[], extent: HeadExtent | undefined, use: (set: RefSet) => Result): Result {
-    const set = this.#selectSet(matchers, extent);
+  #withSet<Result>(
+    matchers: readonly Matcher[],
+    extent: HeadExtent | undefined,
+    check: Check,
+    use: (set: RefSet) => Result,
+  ): Result {
+    check();
+    const set = this.#selectSet(matchers, extent, check);
     try {
       return use(set);
     } finally {
@@ -194,11 +267,11 @@ export class HeadIndex {
     }
   }
 
-  #selectSet(matchers: readonly Matcher[], extent: HeadExtent | undefined): RefSet {
+  #selectSet(matchers: readonly Matcher[], extent: HeadExtent | undefined, check: Check): RefSet {
     // The set must come first. It fixes which series are searched, and all their pairs exist by the time the matchers test them.
     const set = this.#reader.refSet('empty');
     try {
-      const terms = matchers.flatMap((matcher) => this.#terms(matcher));
+      const terms = matchers.flatMap((matcher) => this.#terms(matcher, check));
       // Smallest sets first: the result never grows, and once it is empty the rest can be skipped.
       terms.sort((a, b) => Number(b.include) - Number(a.include) || a.postingsCount - b.postingsCount);
       const first = terms[0]?.include ? terms.shift() : undefined;
@@ -233,9 +306,9 @@ export class HeadIndex {
    * If a matcher does not match a missing label, its term includes the pairs that it matches. Otherwise the term excludes the pairs that it
    * does not match. Returns no term if every series matches.
    */
-  #terms(matcher: Matcher): Term[] {
+  #terms(matcher: Matcher, check: Check): Term[] {
     const include = !matcher.matchesEmpty;
-    const pairs = this.#pairsOf(matcher, Buffer.from(matcher.name), include);
+    const pairs = this.#pairsOf(matcher, Buffer.from(matcher.name), include, check);
     if (!include && pairs.length === 0) return [];
     // If there are many pairs, each has few series, so the number of pairs is a good enough estimate.
     let postingsCount = pairs.length;
@@ -247,7 +320,7 @@ export class HeadIndex {
   }
 
   /** The pairs of a label whose values match (`wanted`) or do not match. */
-  #pairsOf(matcher: Matcher, name: Uint8Array, wanted: boolean): Uint32Array {
+  #pairsOf(matcher: Matcher, name: Uint8Array, wanted: boolean, check: Check): Uint32Array {
     const { operator, value } = matcher;
     const isRegex = operator === '=~' || operator === '!~';
     const positive = operator === '=' || operator === '=~';
@@ -257,7 +330,7 @@ export class HeadIndex {
     const known = isRegex ? matcher.alternatives : [value];
     return known !== undefined && positive === wanted
       ? this.#namedPairs(name, known)
-      : this.#scan(matcher, name, wanted);
+      : this.#scan(matcher, name, wanted, check);
   }
 
   #namedPairs(name: Uint8Array, values: readonly string[]): Uint32Array {
@@ -270,7 +343,7 @@ export class HeadIndex {
   }
 
   /** Like `#pairsOf`, but tests every value of the label. */
-  #scan(matcher: Matcher, name: Uint8Array, wanted: boolean): Uint32Array {
+  #scan(matcher: Matcher, name: Uint8Array, wanted: boolean, check: Check): Uint32Array {
     const key = matcher.toString();
     const before = this.#scans.get(key);
     const pairsCount = this.#reader.pairsOfNameCount(name);
@@ -278,7 +351,11 @@ export class HeadIndex {
     // Newest first, so pairs that were tested before are at the end.
     const all = this.#reader.pairsOfName(name);
     const untested = all.subarray(0, all.length - (before?.pairsSeen ?? 0));
-    const found = untested.filter((pair) => matcher.matches(this.#value(pair)) === wanted);
+    const found = untested.filter((pair) => {
+      // A large regular expression takes milliseconds for one value.
+      check();
+      return matcher.matches(this.#value(pair)) === wanted;
+    });
     const pairs = new Uint32Array(found.length + (before?.pairs.length ?? 0));
     pairs.set(found);
     if (before) pairs.set(before.pairs, found.length);

@@ -227,15 +227,14 @@ function enlarged(array: Uint32Array<ArrayBuffer>, length: number): Uint32Array<
 
 /** Compares canonical label bytes in the order of `Labels.compare`. */
 export function compareLabelBytes(a: Uint8Array, b: Uint8Array): number {
-  let i = 0;
-  let j = 0;
-  while (i < a.length && j < b.length) {
-    const order = compareStrings(a, i, b, j);
-    if (order !== 0) return order;
-    i = skipString(a, i);
-    j = skipString(b, j);
-  }
-  return a.length - i - (b.length - j);
+  const length = Math.min(a.length, b.length);
+  let shared = 0;
+  while (shared < length && a[shared] === b[shared]) shared++;
+  if (shared === length) return a.length - b.length;
+  // The string with the first difference decides. It starts at the same offset in both.
+  let start = 0;
+  for (let end = skipString(a, 0); end <= shared; end = skipString(a, end)) start = end;
+  return compareStrings(a, start, b, start);
 }
 
 /** Compares two strings with length prefixes by their contents, not by their lengths. */

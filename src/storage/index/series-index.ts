@@ -1,6 +1,15 @@
 // Finds the series of a part that match given matchers, and reads their labels (docs/formats/index.md). It reads blocks through the shared
 // cache, and keeps more only until that cache is trimmed. Positions are ranks in label order.
-import { ByteReader, ByteWriter, kib, TimbalaError } from '../../base/index.ts';
+import {
+  ByteReader,
+  ByteWriter,
+  type Check,
+  kib,
+  mapChecked,
+  noCheck,
+  throttled,
+  TimbalaError,
+} from '../../base/index.ts';
 import { Labels, type Matcher } from '../../model/index.ts';
 import { listedBytes } from '../label-memory.ts';
 import type { Cached, Holder, PartCaches } from './block-cache.ts';
@@ -111,6 +120,61 @@ export class SeriesIndex implements Holder {
     return bytes.view();
   }
 
+  /** Gives the value of one label by position. Undefined if no series has the label. */
+  valuesOf(name: string): ((position: number) => string) | undefined {
+    const range = this.#nameRange(name);
+    return range && ((position) => this.#valueAt(position, range));
+  }
+
+  #valueAt(position: number, { first, end }: NameRange): string {
+    const { firstOrdinal, ends, pairs } = this.#trees.series.leafAt(position);
+    const row = position - firstOrdinal;
+    for (let i = row === 0 ? 0 : (ends[row - 1] as number); i < (ends[row] as number); i++) {
+      const pair = pairs[i] as number;
+      if (pair >= first && pair < end) return this.#pair(pair)[1];
+    }
+    return '';
+  }
+
+  /**
+   * Reads the blocks with the labels of these series, to find damage without decoding the labels. Returns a few of the positions, which
+   * need the same blocks.
+   */
+  probeLabels(positions: ArrayLike<number>, check: Check): number[] {
+    for (let id = 0; id < this.#counts.names;) id += this.#trees.names.leafAt(id).count;
+    // Ranges of pairs whose leaves have been read. Each is read once, even if the cache is too small for all of them.
+    const bounds: number[] = [];
+    const needed: number[] = [];
+    let rowsStart = -1;
+    for (let i = 0; i < positions.length; i++) {
+      const position = positions[i] as number;
+      const rows = this.#trees.series.leafAt(position);
+      if (!this.#probeRow(rows, position - rows.firstOrdinal, bounds) && rows.firstOrdinal === rowsStart) continue;
+      check();
+      rowsStart = rows.firstOrdinal;
+      needed.push(position);
+    }
+    return needed;
+  }
+
+  /** `bounds`: start, end, start, end, …, ascending. Returns whether it has added a range. */
+  #probeRow({ ends, pairs }: SeriesLeaf, row: number, bounds: number[]): boolean {
+    const boundsCount = bounds.length;
+    // The pairs of a row are ascending, so most lie in the range of the one before.
+    let readEnd = 0;
+    for (let i = row === 0 ? 0 : (ends[row - 1] as number), end = ends[row] as number; i < end; i++) {
+      const pair = pairs[i] as number;
+      if (pair < readEnd) continue;
+      let after = countUpTo(bounds, pair);
+      if (after % 2 === 0) {
+        const { firstOrdinal, count } = this.#trees.pairs.leafAt(pair);
+        bounds.splice(after++, 0, firstOrdinal, firstOrdinal + count);
+      }
+      readEnd = bounds[after] as number;
+    }
+    return bounds.length > boundsCount;
+  }
+
   #writePair(id: number, target: ByteWriter): void {
     const leaf = this.#trees.pairs.leafAt(id);
     const index = id - leaf.firstOrdinal;
@@ -144,8 +208,12 @@ export class SeriesIndex implements Holder {
   }
 
   /** The positions of the series that match every matcher, ascending. With `keeps`, only those whose timeline it accepts. */
-  select(matchers: readonly Matcher[], keeps?: KeepsTimeline): Uint32Array {
-    return expand(this.#selectKept(matchers, keeps));
+  select(matchers: readonly Matcher[], keeps?: KeepsTimeline, check = noCheck): Uint32Array {
+    return expand(this.#selectKept(matchers, keeps, check));
+  }
+
+  count(matchers: readonly Matcher[], check: Check): number {
+    return countOf(this.#selectRuns(matchers, check));
   }
 
   /** True if the matchers only ask for the absence of labels that no series has. Every read has such a matcher, for its tenant. */
@@ -153,14 +221,14 @@ export class SeriesIndex implements Holder {
     return matchers.every((matcher) => matcher.matchesEmpty && !this.#nameRange(matcher.name));
   }
 
-  #selectKept(matchers: readonly Matcher[], keeps: KeepsTimeline | undefined): Runs {
-    const selected = this.#selectRuns(matchers);
+  #selectKept(matchers: readonly Matcher[], keeps: KeepsTimeline | undefined, check: Check): Runs {
+    const selected = this.#selectRuns(matchers, check);
     if (!keeps) return selected;
     const isAll = this.#selectsAll(matchers);
     const known = isAll ? this.#keptOfAll.get(keeps) : undefined;
     if (known) return known;
     const kept: number[] = [];
-    this.#visit(selected, (leaf, row) => {
+    this.#visit(selected, check, (leaf, row) => {
       if (!keeps(leaf.timelines[row] as number)) return;
       const position = leaf.firstOrdinal + row;
       if (kept.at(-1) === position) kept[kept.length - 1] = position + 1;
@@ -173,19 +241,24 @@ export class SeriesIndex implements Holder {
     return runs;
   }
 
-  #visit(selected: Runs, visit: (leaf: SeriesLeaf, row: number) => void): void {
+  #visit(selected: Runs, check: Check, visit: (leaf: SeriesLeaf, row: number) => void): void {
+    const tick = throttled(check);
     for (let i = 0; i < selected.length; i += 2) {
       const end = selected[i + 1] as number;
       for (let position = selected[i] as number; position < end;) {
         const leaf = this.#trees.series.leafAt(position);
         const rowsEnd = Math.min(end - leaf.firstOrdinal, leaf.count);
-        for (let row = position - leaf.firstOrdinal; row < rowsEnd; row++) visit(leaf, row);
+        for (let row = position - leaf.firstOrdinal; row < rowsEnd; row++) {
+          tick();
+          visit(leaf, row);
+        }
         position = leaf.firstOrdinal + rowsEnd;
       }
     }
   }
 
-  #selectRuns(matchers: readonly Matcher[]): Runs {
+  #selectRuns(matchers: readonly Matcher[], check: Check): Runs {
+    check();
     let selected = allRuns(this.#counts.series);
     // Equality matchers come first. They are fast, and the number of remaining series decides how the others are evaluated.
     const isEquality = (matcher: Matcher): boolean => matcher.operator === '=' && matcher.value !== '';
@@ -195,25 +268,26 @@ export class SeriesIndex implements Holder {
     }
     for (const matcher of matchers) {
       if (selected.length === 0) return noRuns;
-      if (!isEquality(matcher)) selected = this.#narrow(selected, matcher);
+      if (!isEquality(matcher)) selected = this.#narrow(selected, matcher, check);
     }
     return selected;
   }
 
   /** The series of `selected` that match a matcher other than an equality. */
-  #narrow(selected: Runs, matcher: Matcher): Runs {
+  #narrow(selected: Runs, matcher: Matcher, check: Check): Runs {
     const range = this.#nameRange(matcher.name);
     if (!range) return matcher.matchesEmpty ? selected : noRuns;
     if (matcher.operator === '=~' && matcher.value === '.*') return selected;
     const listed = this.#listedValues(matcher);
-    if (!listed && countOf(selected) * 4 < range.end - range.first) return this.#filterByLabels(selected, matcher);
+    if (!listed && countOf(selected) * 4 < range.end - range.first)
+      return this.#filterByLabels(selected, range, matcher, check);
     // A missing label counts as an empty value. If the matcher matches that, the series found here are removed, otherwise they are kept.
     const runs = listed
       ? unite(
-          listed.map((value) => this.#runsOfValue(matcher.name, value)),
+          mapChecked(listed, (value) => this.#runsOfValue(matcher.name, value), check),
           this.#counts.series,
         )
-      : this.#scanValues(range, matcher);
+      : this.#scanValues(range, matcher, check);
     return matcher.matchesEmpty ? subtract(selected, runs) : intersect(selected, runs);
   }
 
@@ -229,11 +303,12 @@ export class SeriesIndex implements Holder {
     return matcher.matchesEmpty === negative ? alternatives.filter((text) => text !== '') : undefined;
   }
 
-  #filterByLabels(selected: Runs, matcher: Matcher): Runs {
+  #filterByLabels(selected: Runs, range: NameRange, matcher: Matcher, check: Check): Runs {
     const verdicts = new Map<string, boolean>();
     const kept: number[] = [];
     for (const position of expand(selected)) {
-      const value = this.labels(position).get(matcher.name);
+      check();
+      const value = this.#valueAt(position, range);
       let matches = verdicts.get(value);
       if (matches === undefined) verdicts.set(value, (matches = matcher.matches(value)));
       if (!matches) continue;
@@ -244,7 +319,7 @@ export class SeriesIndex implements Holder {
   }
 
   /** Finds the series whose values decide the matcher, by testing all values that may. */
-  #scanValues(range: NameRange, matcher: Matcher): Runs {
+  #scanValues(range: NameRange, matcher: Matcher, check: Check): Runs {
     const key = matcher.toString();
     const known = this.#matcherResults()?.byMatcher.get(key);
     if (known) return known;
@@ -253,6 +328,8 @@ export class SeriesIndex implements Holder {
     const prefix = matcher.operator === '=~' && !excluding ? matcher.prefix : '';
     const lists: Runs[] = [];
     this.#forEachValue(range, prefix, (leaf, index) => {
+      // A large regular expression takes milliseconds for one value.
+      check();
       if (matcher.matches(leaf.values.get(index)) !== excluding) lists.push(this.#runsOfPair(leaf, index));
     });
     const runs = unite(lists, this.#counts.series);
@@ -351,10 +428,10 @@ export class SeriesIndex implements Holder {
   }
 
   /** The label names of the series that `select` would return, sorted by their bytes. */
-  labelNames(matchers: readonly Matcher[], keeps?: KeepsTimeline): string[] {
+  labelNames(matchers: readonly Matcher[], keeps?: KeepsTimeline, check = noCheck): string[] {
     const leaves = [...this.#trees.names.leaves(0, this.#counts.names)];
     if (!keeps && this.#selectsAll(matchers)) return leaves.flatMap((leaf) => leaf.names.all());
-    const used = this.#usedPairs(this.#selectKept(matchers, keeps), 0, this.#counts.pairs);
+    const used = this.#usedPairs(this.#selectKept(matchers, keeps, check), 0, this.#counts.pairs, check);
     return leaves.flatMap((leaf) =>
       leaf.names.all().filter((_, index) => {
         const end = this.#firstPairOf(leaf.firstOrdinal + index + 1);
@@ -364,27 +441,38 @@ export class SeriesIndex implements Holder {
   }
 
   /** The values of a label in those series, in the same order. With `limit`, only the first ones. */
-  labelValues(name: string, matchers: readonly Matcher[], keeps?: KeepsTimeline, limit = Infinity): string[] {
+  labelValues(
+    name: string,
+    matchers: readonly Matcher[],
+    keeps?: KeepsTimeline,
+    limit = Infinity,
+    check = noCheck,
+  ): string[] {
     const range = this.#nameRange(name);
     if (!range) return [];
     const values: string[] = [];
+    const tick = throttled(check);
+    const add = (leaf: PairsLeaf, index: number): void => {
+      tick();
+      values.push(leaf.values.get(index));
+    };
     if (!keeps && this.#selectsAll(matchers)) {
       const wanted = { ...range, end: Math.min(range.end, range.first + limit) };
-      this.#forEachValue(wanted, '', (leaf, index) => values.push(leaf.values.get(index)));
+      this.#forEachValue(wanted, '', add);
       return values;
     }
-    const used = this.#usedPairs(this.#selectKept(matchers, keeps), range.first, range.end);
+    const used = this.#usedPairs(this.#selectKept(matchers, keeps, check), range.first, range.end, check);
     for (let at = used.indexOf(1); at >= 0 && values.length < limit; at = used.indexOf(1, at + 1)) {
       const leaf = this.#trees.pairs.leafAt(range.first + at);
-      values.push(leaf.values.get(range.first + at - leaf.firstOrdinal));
+      add(leaf, range.first + at - leaf.firstOrdinal);
     }
     return values;
   }
 
   /** Returns one byte for each pair from `first` to `end − 1`: 1 if one of the series has it. */
-  #usedPairs(selected: Runs, first: number, end: number): Uint8Array {
+  #usedPairs(selected: Runs, first: number, end: number, check: Check): Uint8Array {
     const used = new Uint8Array(end - first);
-    this.#visit(selected, (leaf, row) => {
+    this.#visit(selected, check, (leaf, row) => {
       const rowEnd = leaf.ends[row] as number;
       for (let i = row === 0 ? 0 : (leaf.ends[row - 1] as number); i < rowEnd; i++) {
         const pair = leaf.pairs[i] as number;
@@ -432,6 +520,16 @@ export class SeriesIndex implements Holder {
     }
     return counts;
   }
+}
+
+function countUpTo(ascending: readonly number[], limit: number): number {
+  let low = 0;
+  for (let high = ascending.length; low < high;) {
+    const middle = (low + high) >>> 1;
+    if ((ascending[middle] as number) <= limit) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 function hashOf(pair: number, position: number): number {

@@ -12,6 +12,7 @@ const keptTextBytesPerRow = 128;
 const leafPairsMax = 4 * 1024 * 1024;
 /** Memory of a leaf's arrays without their contents. */
 const objectsBytes = 1536;
+const rowPairsUsual = 12;
 const pointerBytes = 8;
 
 export interface NamesLeaf extends Leaf {
@@ -117,33 +118,41 @@ export function decodeSeriesLeaf(payload: Uint8Array, firstOrdinal: number, grow
   const count = boundedCount(reader);
   const ends = new Uint32Array(count);
   const timelines = new Uint32Array(count);
-  const pairs = readRows(reader, ends, timelines);
+  const pairs = readRows(reader, ends, timelines).slice(0, ends[count - 1]);
   const labels = new KeptLabels(count, grow);
   const sizeBytes = 16 * count + 4 * pairs.length + objectsBytes;
-  return { firstOrdinal, count, ends, pairs: new Uint32Array(pairs), timelines, labels, sizeBytes };
+  return { firstOrdinal, count, ends, pairs, timelines, labels, sizeBytes };
 }
 
-/** Returns the pairs of all rows. V8 compiles this loop while it first runs, and would discard it again at any code that followed. */
-function readRows(reader: ByteReader, ends: Uint32Array, timelines: Uint32Array): number[] {
-  const pairs: number[] = [];
+/**
+ * Returns the pairs of all rows, with spare room after them. V8 compiles this loop while it first runs, and would discard it again at any
+ * code that followed.
+ */
+function readRows(reader: ByteReader, ends: Uint32Array, timelines: Uint32Array): Uint32Array {
+  let pairs = new Uint32Array(Math.min(rowPairsUsual * ends.length, leafPairsMax));
   let previousStart = 0;
   let previousCount = 0;
   let timeline = 0;
   for (let row = 0; row < ends.length; row++) {
-    const start = pairs.length;
+    const start = previousStart + previousCount;
     const rowCount = reader.uvarint();
     const prefix = reader.uvarint();
     const suffix = reader.uvarint();
     if (prefix + suffix > rowCount || prefix + suffix > previousCount || start + rowCount > leafPairsMax) {
       throw new TimbalaError('DECODE_SERIES', `row ${row} has or shares more labels than there can be`);
     }
+    if (start + rowCount > pairs.length) {
+      const grown = new Uint32Array(2 * (start + rowCount));
+      grown.set(pairs);
+      pairs = grown;
+    }
     for (let i = 0; i < rowCount; i++) {
       const before = i < previousCount ? (pairs[previousStart + i] as number) : 0;
-      pairs.push(i < prefix || i >= rowCount - suffix ? before : before + reader.varint());
+      pairs[start + i] = i < prefix || i >= rowCount - suffix ? before : before + reader.varint();
     }
     timeline += reader.varint();
     timelines[row] = timeline;
-    ends[row] = pairs.length;
+    ends[row] = start + rowCount;
     previousStart = start;
     previousCount = rowCount;
   }

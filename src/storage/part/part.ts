@@ -1,6 +1,6 @@
 // Reads a part. Opening it reads only meta.json and the footer of the index. The fences in the footer stay in memory (at most 64 KiB);
 // everything else is read block by block through the shared cache. See docs/formats/part.md.
-import { assert, hasCode, present, reportIfBug, type Steps } from '../../base/index.ts';
+import { assert, type Check, hasCode, present, reportIfBug, type Steps } from '../../base/index.ts';
 import {
   addBodies,
   type Labels,
@@ -164,8 +164,13 @@ export class Part implements Holder, Disposable {
   }
 
   /** The positions of all series that match every matcher and have samples in the range. They are ascending, so they are in label order. */
-  select(matchers: readonly Matcher[], range?: TimeInterval): Uint32Array {
-    return this.#series.select(matchers, this.#holding(range));
+  select(matchers: readonly Matcher[], range?: TimeInterval, check?: Check): Uint32Array {
+    return this.#series.select(matchers, this.#holding(range), check);
+  }
+
+  /** The number of series that match every matcher, at any time. */
+  countSeries(matchers: readonly Matcher[], check: Check): number {
+    return this.#series.count(matchers, check);
   }
 
   /** Whether a series has samples in the range. */
@@ -215,8 +220,23 @@ export class Part implements Holder, Disposable {
 
   /** A copy of the canonical bytes of the labels. */
   labelBytes(position: number): Uint8Array {
+    return this.labelView(position).slice();
+  }
+
+  /** The same as a view, valid until the next call on this part. */
+  labelView(position: number): Uint8Array {
     this.#checkPosition(position);
-    return this.#series.labelBytes(position).slice();
+    return this.#series.labelBytes(position);
+  }
+
+  /** See SeriesIndex.valuesOf. */
+  valuesOf(name: string): ((position: number) => string) | undefined {
+    return this.#series.valuesOf(name);
+  }
+
+  /** See SeriesIndex.probeLabels. */
+  probeLabels(positions: ArrayLike<number>, check: Check): number[] {
+    return this.#series.probeLabels(positions, check);
   }
 
   /** The number of series that do not sort after these labels. */
@@ -407,13 +427,19 @@ export class Part implements Holder, Disposable {
   }
 
   /** Label names of the series that `select` would return, sorted by UTF-8 bytes. */
-  labelNames(matchers: readonly Matcher[] = [], range?: TimeInterval): string[] {
-    return this.#series.labelNames(matchers, this.#holding(range));
+  labelNames(matchers: readonly Matcher[] = [], range?: TimeInterval, check?: Check): string[] {
+    return this.#series.labelNames(matchers, this.#holding(range), check);
   }
 
   /** The values of one label in those series, in the same order. With `limit`, only the first ones. */
-  labelValues(name: string, matchers: readonly Matcher[] = [], range?: TimeInterval, limit?: number): string[] {
-    return this.#series.labelValues(name, matchers, this.#holding(range), limit);
+  labelValues(
+    name: string,
+    matchers: readonly Matcher[] = [],
+    range?: TimeInterval,
+    limit?: number,
+    check?: Check,
+  ): string[] {
+    return this.#series.labelValues(name, matchers, this.#holding(range), limit, check);
   }
 
   /** For each value of a label, the number of series that have it. Used for cardinality statistics. */

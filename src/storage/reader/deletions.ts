@@ -3,6 +3,7 @@
 //
 // A part is only asked about the deletes that are pending for it. The compactor limits their number (compactor/delete-work.ts), so a store
 // may have any number of deletes.
+import { type Check, noCheck } from '../../base/index.ts';
 import type { Labels, Matcher } from '../../model/index.ts';
 import type { Tombstone } from '../manifest/manifest-edit.ts';
 import { type Part, partitionOf, type TimeInterval } from '../part/index.ts';
@@ -67,10 +68,10 @@ export class Deletions {
   }
 
   /** The positions of the series of which these deletes hide samples, ascending. Reads only the index and timestamps. */
-  hiddenIn(part: Part, tombstones: readonly Tombstone[]): Uint32Array {
+  hiddenIn(part: Part, tombstones: readonly Tombstone[], check = noCheck): Uint32Array {
     const lists = tombstones.flatMap((tombstone) => [
-      ...this.selectorsOf(tombstone).map((matchers) => part.select(matchers, tombstone)),
-      listedIn(part, tombstone),
+      ...this.selectorsOf(tombstone).map((matchers) => part.select(matchers, tombstone, check)),
+      listedIn(part, tombstone, check),
     ]);
     const all = new Uint32Array(lists.reduce((sum, { length }) => sum + length, 0));
     let at = 0;
@@ -92,12 +93,13 @@ export class Deletions {
 }
 
 /** Deletes of early releases list fingerprints, which the index does not have. */
-function listedIn(part: Part, tombstone: Tombstone): Uint32Array {
+function listedIn(part: Part, tombstone: Tombstone, check: Check): Uint32Array {
   if (tombstone.fingerprints.length === 0) return new Uint32Array(0);
   const index = new TombstoneIndex([tombstone]);
-  return part
-    .select([], tombstone)
-    .filter((position) => index.intervals(part.fingerprint(position), () => part.labels(position)).length > 0);
+  return part.select([], tombstone, check).filter((position) => {
+    check();
+    return index.intervals(part.fingerprint(position), () => part.labels(position)).length > 0;
+  });
 }
 
 function intervalsOf(tombstones: TombstoneIndex, drops: DropIndex): DeletedIntervals {

@@ -1,7 +1,9 @@
 // Collects the results of a label lookup from parts and head, in order and without duplicates. With a limit, it keeps only the first ones.
 // The memory that it keeps counts against the query's limit.
+import { sortChecked, throttled } from '../../base/index.ts';
 import { compareUtf8, Labels } from '../../model/index.ts';
 import { labelsBytesUsual, listedBytes, longTextBytes } from '../label-memory.ts';
+import type { ReadControl } from './view.ts';
 
 interface Kind<Item> {
   /** Equal items must have equal keys. */
@@ -23,17 +25,19 @@ export const labelSets: Kind<Labels> = {
 export class Found<Item> {
   readonly #kind: Kind<Item>;
   readonly #limit: number;
-  readonly #control: { addBytes(count: number): void };
+  readonly #control: ReadControl;
   readonly #items = new Map<string, Item>();
+  readonly #tick = throttled(() => this.#control.check());
 
-  constructor(kind: Kind<Item>, limit: number | undefined, control: { addBytes(count: number): void }) {
+  constructor(kind: Kind<Item>, limit: number | undefined, control: ReadControl) {
     this.#kind = kind;
     this.#limit = limit ?? Infinity;
     this.#control = control;
   }
 
-  /** Throws if the query would use too much memory. */
+  /** Throws if the query would use too much memory, or must stop. */
   add(item: Item): void {
+    this.#tick();
     const key = this.#kind.keyOf(item);
     if (this.#items.has(key)) return;
     this.#control.addBytes(this.#kind.bytesOf(item));
@@ -49,6 +53,10 @@ export class Found<Item> {
   }
 
   sorted(): Item[] {
-    return [...this.#items.values()].sort((a, b) => this.#kind.compare(a, b));
+    return sortChecked(
+      [...this.#items.values()],
+      (a, b) => this.#kind.compare(a, b),
+      () => this.#control.check(),
+    );
   }
 }

@@ -13,7 +13,7 @@ import {
 } from '../../model/index.ts';
 import type { TimeInterval } from '../part/index.ts';
 import { maskSamples, rangesOutside } from '../tombstones.ts';
-import type { LabelsOfSeries } from './list-labels.ts';
+import type { ListLabels } from './list-labels.ts';
 import type { FingerprintList, SeriesPlaces } from './series-list.ts';
 import type { Source } from './sources.ts';
 
@@ -54,10 +54,10 @@ export class SelectionReader {
     this.#uniter = sources.some(({ readRollups }) => readRollups) ? new RollupUniter() : undefined;
   }
 
-  series(labelsOf: LabelsOfSeries): MergedSeries[] {
+  series(labels: ListLabels): MergedSeries[] {
     const Series = this.#uniter ? SeriesWithRollups : MergedSeries;
-    const all: MergedSeries[] = [];
-    for (let i = 0; i < this.#places.firstPlace.length - 1; i++) all.push(new Series(labelsOf, this, i));
+    const all = Array<MergedSeries>(this.#places.firstPlace.length - 1);
+    for (let i = 0; i < all.length; i++) all[i] = new Series(labels, this, i);
     return all;
   }
 
@@ -173,19 +173,24 @@ export class SelectionReader {
 }
 
 export class MergedSeries {
-  readonly #labelsOf: LabelsOfSeries;
+  readonly #labels: ListLabels;
   protected readonly reader: SelectionReader;
   protected readonly index: number;
 
-  constructor(labelsOf: LabelsOfSeries, reader: SelectionReader, index: number) {
-    this.#labelsOf = labelsOf;
+  constructor(labels: ListLabels, reader: SelectionReader, index: number) {
+    this.#labels = labels;
     this.reader = reader;
     this.index = index;
   }
 
   /** Only while the session is open. */
   get labels(): Labels {
-    return this.#labelsOf(this.index);
+    return this.#labels.of(this.index);
+  }
+
+  /** A copy of their canonical bytes, for which nothing is decoded. */
+  labelBytes(): Uint8Array {
+    return this.#labels.bytesOf(this.index);
   }
 
   /** `range` is clipped to the selection's range; both ends are inclusive. Samples past retention are left out. */

@@ -1,7 +1,7 @@
 // What a thread has opened of the storage: the newest part catalog, which the compactor sends, the parts, and readers of the ingester's
 // heads. All sessions of the thread share it.
 import { LRUCache } from 'lru-cache';
-import { hasCode, mib, present, RpcPeer } from '../../base/index.ts';
+import { type Check, hasCode, mib, noCheck, present, RpcPeer } from '../../base/index.ts';
 import { encodeLabels, type Labels, type SampleBuffer } from '../../model/index.ts';
 import { type Channel, type Clock, type Disk, sleep } from '../../ports/index.ts';
 import { HeadReader, PagesKernel } from '../../wasm/index.ts';
@@ -14,6 +14,7 @@ import type { Catalog, HeadSnapshot, CompactorForReader, IngesterForReader } fro
 import { type HorizonKind, Horizons, tombstonesOfHorizons } from '../retention/horizons.ts';
 import { Deletions } from './deletions.ts';
 import type { HeadView } from './member-lookup.ts';
+import { PartitionFilters } from './partition-filter.ts';
 import { PartitionIndex } from './partition-index.ts';
 import { SeriesListCache } from './series-list-cache.ts';
 
@@ -35,6 +36,7 @@ const sliceMs = 10;
 export class OpenStore {
   readonly ingester: RpcPeer<IngesterForReader>;
   readonly lists: SeriesListCache;
+  readonly filters = new PartitionFilters();
   readonly disk: Disk;
   readonly clock: Clock;
   readonly #options: ReaderOptions;
@@ -255,20 +257,20 @@ export class OpenStore {
   }
 
   /** The positions of a part's series in some partitions, ascending. */
-  async positionsOf(entry: PartEntry, partitions: Uint32Array): Promise<Uint32Array> {
+  async positionsOf(entry: PartEntry, partitions: Uint32Array, check = noCheck): Promise<Uint32Array> {
     const part = this.part(entry);
-    return part.positionsOf(partitions) ?? (await this.#partitionsOf(entry, part)).members(partitions);
+    return part.positionsOf(partitions) ?? (await this.#partitionsOf(entry, part, check)).members(partitions);
   }
 
   /** For parts of earlier versions, which do not store partitions. Reads all labels of the part, in slices. */
-  async #partitionsOf(entry: PartEntry, part: Part): Promise<PartitionIndex> {
+  async #partitionsOf(entry: PartEntry, part: Part, check: Check): Promise<PartitionIndex> {
     let index = this.#partitionsOfParts.get(entry.id);
     if (index) return index;
     index = new PartitionIndex();
     const partitions = new Uint16Array(part.meta.seriesCount);
     for (let position = 0; position < partitions.length; position++) {
       partitions[position] = partitionOf(part.fingerprint(position));
-      if (position % 1024 === 1023) await this.breathe();
+      if (position % 1024 === 1023) await this.breathe().then(check);
     }
     index.append(partitions);
     this.#partitionsOfParts.set(entry.id, index);

@@ -1,6 +1,6 @@
 // Finds the series of a part for a selection. A part of 32 days has all pods that lived in them, and a query often needs only a few of
 // those days, or minutes. The range is rounded, so that a panel whose range moves on still finds its list of series in the cache.
-import { dayMs, hourMs, minuteMs } from '../../base/index.ts';
+import { type Check, dayMs, hourMs, minuteMs } from '../../base/index.ts';
 import type { Matcher } from '../../model/index.ts';
 import { isPartDamage, type Part, type TimeInterval } from '../part/index.ts';
 
@@ -13,12 +13,17 @@ export function roundedRange({ startMs, endMs }: TimeInterval): TimeInterval {
 }
 
 /** The positions of the matching series that may have samples in the range. */
-export function membersWithin(part: Part, matchers: readonly Matcher[], range: TimeInterval): Uint32Array {
+export function membersWithin(
+  part: Part,
+  matchers: readonly Matcher[],
+  range: TimeInterval,
+  check: Check,
+): Uint32Array {
   try {
-    return part.select(matchers, range);
+    return part.select(matchers, range, check);
   } catch (error) {
     if (!isPartDamage(error)) throw error;
     // Damaged timestamps should cost only their own series, and not the whole part.
-    return part.select(matchers);
+    return part.select(matchers, undefined, check);
   }
 }

@@ -1,5 +1,5 @@
 // How a thread reads the storage. Each query runs in a session (session.ts) with a consistent snapshot.
-import { RpcPeer, type Served } from '../../base/index.ts';
+import { noCheck, RpcPeer, type Served } from '../../base/index.ts';
 import type { TsdbStatus } from '../contracts.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { isPartDamage, type Part } from '../part/index.ts';
@@ -42,12 +42,12 @@ export class Reader extends OpenStore {
   }
 
   /** The figures of /api/v1/status/tsdb. */
-  async tsdbStatus(limit: number): Promise<TsdbStatus> {
+  async tsdbStatus(limit: number, check = noCheck): Promise<TsdbStatus> {
     const snapshot = await this.snapshot();
     try {
       const lanes = snapshot.newestHeadIds.map((headId) => this.head(headId).reader);
       const generations = snapshot.generations.filter(({ minMs }) => !Number.isNaN(minMs));
-      return tsdbStatus(lanes, generations, limit);
+      return tsdbStatus(lanes, generations, limit, check);
     } finally {
       this.ingester.notify('release', { snapshotId: snapshot.snapshotId });
     }

@@ -12,8 +12,10 @@ interface FoundList {
   readonly places: SeriesPlaces;
   /** For each source, the positions in the part or the references in the head, in the order of their labels. */
   readonly members: readonly Uint32Array<ArrayBufferLike>[];
-  /** The members of the last sources, ascending. */
+  /** The matching references of the last sources in all partitions, ascending. */
   readonly inHeads: readonly Uint32Array[];
+  /** For each part, the result of `probeLabels` for the series whose labels are read there. */
+  readonly probes: readonly (readonly number[])[];
   readonly partIds: readonly number[];
   /** Infinite if it has no head. */
   readonly oldestGeneration: number;
@@ -24,17 +26,24 @@ export interface CachedList extends FoundList {
   readonly facts: ListFacts;
 }
 
+/** The labels that queries have read of a list. */
+export interface ReadLabels {
+  readonly bySeries: (Labels | undefined)[];
+  /** Includes the usual memory of those that are not read yet. */
+  bytes: number;
+}
+
 /** Memory of a list without series. */
 const emptyBytes = 1024;
 /** Memory for the place of a series in one source. */
-const placeBytes = 20;
+const placeBytes = 16;
 
 const bytesOf = (refs: Uint32Array): Uint8Array => new Uint8Array(refs.buffer, refs.byteOffset, refs.byteLength);
 
 export class SeriesListCache {
   readonly #lists: LRUCache<string, CachedList>;
   /** By the id of their list. */
-  readonly #labels: LRUCache<number, readonly Labels[]>;
+  readonly #labels: LRUCache<number, ReadLabels>;
   #nextId = 0;
 
   /** `bytesMax` limits the labels. Lists and their facts take up to half as much again. A larger list is not kept. */
@@ -54,6 +63,8 @@ export class SeriesListCache {
     const outdated = this.#lists.peek(key);
     if (outdated) this.#labels.delete(outdated.id);
     let size = emptyBytes + key.length + placeBytes * found.places.placeSource.length;
+    for (const { byteLength } of found.inHeads) size += byteLength;
+    for (const { length } of found.probes) size += 8 * length;
     const grow = (bytes: number): void => {
       // The cache takes a new size only with a new value.
       if (this.#lists.peek(key)?.id === list.id) this.#lists.set(key, { ...list }, { size: (size += bytes) });
@@ -71,11 +82,13 @@ export class SeriesListCache {
     }
   }
 
-  labelsOf({ id }: CachedList): readonly Labels[] | undefined {
+  labelsOf({ id }: CachedList): ReadLabels | undefined {
     return this.#labels.get(id);
   }
 
-  keepLabels({ id }: CachedList, labels: readonly Labels[], bytes: number): void {
-    if (labels.length > 0) this.#labels.set(id, labels, { size: bytes });
+  /** To be called again when their memory has grown. */
+  keepLabels({ id }: CachedList, labels: ReadLabels): void {
+    this.#labels.delete(id);
+    this.#labels.set(id, labels, { size: labels.bytes });
   }
 }

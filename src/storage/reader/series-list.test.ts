@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { Labels } from '../../model/index.ts';
+import { noCheck } from '../../base/index.ts';
+import { encodeLabels, Labels } from '../../model/index.ts';
 import { uniteFingerprints, uniteSeries } from './series-list.ts';
 
 const labelsOf = (number: number): Labels =>
-  Labels.of({ __name__: 'm', a: `${number % 4}`, b: `${Math.floor(number / 4)}` });
+  Labels.of({ __name__: 'm', a: ['', 'b', 'ab', 'a'.repeat(200)][number % 4] as string, b: 'x'.repeat(number >> 2) });
 
 test('a merged list has each label set once, in order, with all its places', () => {
   const source = fc.record({ numbers: fc.uniqueArray(fc.nat(30), { maxLength: 20 }) });
@@ -13,16 +14,16 @@ test('a merged list has each label set once, in order, with all its places', () 
     fc.property(fc.array(source, { maxLength: 5 }), (made) => {
       const sources = made.map(({ numbers }) => {
         const all = numbers.map(labelsOf).sort(Labels.compare);
-        return { seriesCount: all.length, labels: (index: number) => all[index] as Labels };
+        return { seriesCount: all.length, all, labelView: (index: number) => encodeLabels(all[index] as Labels) };
       });
-      const { labels, firstPlace, placeSource, placeIndex } = uniteSeries(sources);
+      const { firstPlace, placeSource, placeIndex } = uniteSeries(sources, noCheck);
       const expected = [...new Set(made.flatMap(({ numbers }) => numbers))].map(labelsOf).sort(Labels.compare);
-      assert.deepEqual(labels.map(String), expected.map(String));
-      for (const [series, own] of labels.entries()) {
+      assert.equal(firstPlace.length, expected.length + 1);
+      for (const [series, own] of expected.entries()) {
         const places: string[] = [];
         for (let place = firstPlace[series] as number; place < (firstPlace[series + 1] as number); place++) {
           const s = placeSource[place] as number;
-          assert.ok(sources[s]?.labels(placeIndex[place] as number).equals(own));
+          assert.ok(sources[s]?.all[placeIndex[place] as number]?.equals(own));
           places.push(`${s}`);
         }
         const holders = made.flatMap(({ numbers }, s) =>

@@ -1,7 +1,7 @@
 // Merges the series of several sources into one list: one entry for each label set, in label order, with its places in the sources. The
 // list depends on labels only. It can therefore be reused while the sources hold the same series.
-import { compareBytes } from '../../base/index.ts';
-import { Labels } from '../../model/index.ts';
+import { type Check, compareBytes, throttled } from '../../base/index.ts';
+import { compareLabelBytes } from '../index/label-rows.ts';
 
 /** For each series, the sources that hold it and its index in each. */
 export interface SeriesPlaces {
@@ -12,11 +12,6 @@ export interface SeriesPlaces {
   readonly placeIndex: Uint32Array;
 }
 
-export interface SeriesList extends SeriesPlaces {
-  /** Sorted by Labels.compare, without duplicates. */
-  readonly labels: readonly Labels[];
-}
-
 export interface FingerprintList extends SeriesPlaces {
   /** 16 bytes each, without duplicates, in order of first appearance. */
   readonly fingerprints: readonly Uint8Array[];
@@ -24,59 +19,62 @@ export interface FingerprintList extends SeriesPlaces {
 
 interface LabelledSource {
   readonly seriesCount: number;
-  /** In strictly ascending order. */
-  labels(index: number): Labels;
+  /** Canonical bytes, valid until the next call. The labels are in strictly ascending order. */
+  labelView(index: number): Uint8Array;
 }
 
 /** The sources whose next series has these labels, ascending. */
 interface Waiting {
-  readonly labels: Labels;
+  readonly labels: Uint8Array;
   readonly sources: number[];
 }
 
-/** `onDistinct` is called for each label set of the list, in order. It may throw to end the search. */
-export function uniteSeries(
-  sources: readonly LabelledSource[],
-  onDistinct: (labels: Labels) => void = () => undefined,
-): SeriesList {
+/** Decodes no labels. If only one source has series, it reads none either. */
+export function uniteSeries(sources: readonly LabelledSource[], check: Check): SeriesPlaces {
   const placesCount = sources.reduce((sum, { seriesCount }) => sum + seriesCount, 0);
   const firstPlace = new Uint32Array(placesCount + 1);
   const placeSource = new Uint32Array(placesCount);
+  const only = sources.findIndex(({ seriesCount }) => seriesCount === placesCount);
+  if (only >= 0) {
+    for (let index = 0; index <= placesCount; index++) firstPlace[index] = index;
+    return { firstPlace, placeSource: placeSource.fill(only), placeIndex: firstPlace.subarray(0, placesCount) };
+  }
   const placeIndex = new Uint32Array(placesCount);
-  const labels: Labels[] = [];
+  const tick = throttled(check);
   const nextIndex = new Uint32Array(sources.length);
   const waiting: Waiting[] = [];
   const readNext = (number: number): void => {
     const source = sources[number] as LabelledSource;
     const index = nextIndex[number] as number;
-    if (index < source.seriesCount) addWaiting(waiting, source.labels(index), number);
+    if (index < source.seriesCount) addWaiting(waiting, source.labelView(index), number);
   };
   for (const number of sources.keys()) readNext(number);
   let place = 0;
+  let count = 0;
   for (let lowest = waiting.pop(); lowest; lowest = waiting.pop()) {
-    onDistinct(lowest.labels);
     for (const number of lowest.sources) {
+      tick();
       const index = nextIndex[number] as number;
       placeSource[place] = number;
       placeIndex[place++] = index;
       nextIndex[number] = index + 1;
       readNext(number);
     }
-    firstPlace[labels.push(lowest.labels)] = place;
+    firstPlace[++count] = place;
   }
-  return { labels, firstPlace: firstPlace.slice(0, labels.length + 1), placeSource, placeIndex };
+  return { firstPlace: firstPlace.slice(0, count + 1), placeSource, placeIndex };
 }
 
 /**
  * `waiting` is in descending order. Sources with equal labels share an entry. So a series costs one comparison if all sources have the same
  * series, as parts in a row do, and few if none has those of another.
  */
-function addWaiting(waiting: Waiting[], labels: Labels, source: number): void {
+function addWaiting(waiting: Waiting[], labels: Uint8Array, source: number): void {
   let low = 0;
   for (let high = waiting.length; low < high;) {
     const middle = (low + high) >>> 1;
     const other = waiting[middle] as Waiting;
-    const order = Labels.compare(other.labels, labels);
+    const order = compareLabelBytes(other.labels, labels);
     if (order === 0) return insertAt(other.sources, other.sources.findLastIndex((each) => each < source) + 1, source);
     if (order > 0) low = middle + 1;
     else high = middle;

@@ -1,8 +1,9 @@
 // The sources of a selection's samples: parts, frozen generations of the head, and the active generation up to what was written when the
 // query began. Each source numbers its own series, and appends their samples in time order.
-import { hasCode, TimbalaError } from '../../base/index.ts';
+import { ByteWriter, hasCode, TimbalaError } from '../../base/index.ts';
 import {
   addBodies,
+  type LabelColumn,
   type Labels,
   type RollupField,
   type Rollups,
@@ -28,6 +29,10 @@ export interface Source {
   fingerprint(index: number): Uint8Array;
   /** A copy of the canonical bytes of the labels. */
   labelBytes(index: number): Uint8Array;
+  /** The same as a view, valid until the next call on this source or its part. */
+  labelView(index: number): Uint8Array;
+  /** Undefined only if no series has the label. */
+  column(name: string): LabelColumn | undefined;
   /**
    * Appends the samples within [startMs, endMs] after `into.count`. Unless `appendsAnywhere` is true, all samples in `into` must be older.
    */
@@ -115,6 +120,15 @@ export class PartSource implements Source {
     return this.#part.labelBytes(this.#positions[index] as number);
   }
 
+  labelView(index: number): Uint8Array {
+    return this.#part.labelView(this.#positions[index] as number);
+  }
+
+  column(name: string): LabelColumn | undefined {
+    const valueAt = this.#part.valuesOf(name);
+    return valueAt && ((index) => valueAt(this.#positions[index] as number));
+  }
+
   read(index: number, startMs: number, endMs: number, into: SampleBuffer): void {
     if (this.#isAway) return;
     const before = into.count;
@@ -199,6 +213,7 @@ abstract class HeadSource implements Source {
   readonly #index: HeadIndex;
   readonly #labels: (index: number) => Labels;
   readonly #deleted: DeletedIntervals;
+  #viewed: ByteWriter | undefined;
 
   constructor({ reader, index, refs, range, deleted }: HeadSourceOptions) {
     this.reader = reader;
@@ -224,6 +239,18 @@ abstract class HeadSource implements Source {
 
   labelBytes(index: number): Uint8Array {
     return this.reader.labelBytes(this.refs[index] as number);
+  }
+
+  labelView(index: number): Uint8Array {
+    // The generations of a head share the view of its reader, so each needs a copy.
+    const viewed = (this.#viewed ??= new ByteWriter());
+    viewed.clear();
+    viewed.bytes(this.reader.identity(this.refs[index] as number).labelBytes);
+    return viewed.view();
+  }
+
+  column(name: string): LabelColumn | undefined {
+    return this.#index.columnOf(this.refs, name);
   }
 
   deletedIntervals(index: number, fingerprint: () => Uint8Array): readonly TimeInterval[] {

@@ -1,5 +1,5 @@
 // Cardinality figures of the head, as in Prometheus's /api/v1/status/tsdb, and the series of a part. Companions count as no series.
-import { utf8Text } from '../../base/index.ts';
+import { type Check, throttled, utf8Text } from '../../base/index.ts';
 import { Matcher, metricNameLabel, nameMatcher, valueKindLabel } from '../../model/index.ts';
 import type { HeadReader } from '../../wasm/index.ts';
 import type { CardinalityRow, TsdbStatus } from '../contracts.ts';
@@ -71,7 +71,9 @@ export function tsdbStatus(
   readers: readonly HeadReader[],
   generations: readonly GenerationView[],
   limit: number,
+  check: Check,
 ): TsdbStatus {
+  const tick = throttled(check);
   const byMetric = new TopRows(limit);
   const byValueCount = new TopRows(limit);
   const byMemory = new TopRows(limit);
@@ -87,6 +89,7 @@ export function tsdbStatus(
   for (const [name, nameBytes] of names) {
     let [valuesCount, memoryBytes] = [0, 0];
     for (const [value, seriesCount] of valuesOf(nameBytes, lanes)) {
+      tick();
       valuesCount++;
       memoryBytes += value.length * seriesCount;
       byPair.add(seriesCount, () => `${name}=${utf8Text(value)}`);
