@@ -276,7 +276,7 @@ function instantValue({ root, grid }: Plan, timeMs: number, context: BuildContex
     const value = evaluateScalar(root, grid, context)[0] ?? NaN;
     return { kind: 'scalar', timeMs, value };
   }
-  const operator = removeMarkedNames(buildVector(root, grid, context), grid.stepsCount);
+  const operator = removeMarkedNames(buildVector(root, grid, context), grid.stepsCount, context.evaluation.control);
   return collectVector(operator, timeMs, context.evaluation);
 }
 
@@ -286,6 +286,10 @@ function rangeVector(node: RangeNode, grid: Grid, context: BuildContext): Matrix
     return collectRangeMatrix(buildRange(node, grid, context), node, grid, context.evaluation);
   }
   const inner = subqueryGrid(grid, node);
-  const operator = removeMarkedNames(buildVector(node.expression, inner, context), inner.stepsCount);
+  const operator = removeMarkedNames(
+    buildVector(node.expression, inner, context),
+    inner.stepsCount,
+    context.evaluation.control,
+  );
   return collectGridMatrix(operator, inner, context.evaluation);
 }

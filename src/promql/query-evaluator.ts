@@ -86,7 +86,11 @@ export class QueryEvaluator {
   matrixOf(steps: Grid, context: BuildContext): MatrixSeries[] {
     context.evaluation.annotations.restart();
     context.evaluation.explanation?.restart();
-    const named = removeMarkedNames(buildVector(asVector(this.plan.root), steps, context), steps.stepsCount);
+    const named = removeMarkedNames(
+      buildVector(asVector(this.plan.root), steps, context),
+      steps.stepsCount,
+      context.evaluation.control,
+    );
     // The points of the result outlast a stretch.
     return collectGridMatrix(named, steps, this.evaluation);
   }

@@ -1,6 +1,7 @@
 // Merges the samples of several nodes: series in the order of their labels, and one sample per timestamp, which the
 // merge order decides (docs/formats/samples.md). Copies are usually equal bit for bit. For those, no labels are decoded
 // and no samples are copied.
+import { noCheck, throttled } from '../../base/index.ts';
 import {
   addBodies,
   appendSamples,
@@ -118,15 +119,22 @@ export class AnswerUnion {
    * The series of a request, merged with `own`, the series of this node in the order of their labels. Throws
    * LABELS_CORRUPT.
    */
-  series(request: number, own: readonly SelectedSeries[], sparing?: Sparing): readonly SelectedSeries[] {
+  series(
+    request: number,
+    own: readonly SelectedSeries[],
+    sparing?: Sparing,
+    check = noCheck,
+  ): readonly SelectedSeries[] {
     const told = [...this.#bySource.values()].map((byRequest) => byRequest[request] ?? []);
     const heads = told.filter((list) => list.length > 0).map((list) => new Head(list));
     if (heads.length === 0) return own;
     if (told.some((list) => list.some(({ rollups }) => rollups))) sparing?.onSpared();
     const shared = new Shared(this.#keys, sparing);
     const united: SelectedSeries[] = [];
+    const tick = throttled(check);
     let ownPlace = 0;
     while (ownPlace < own.length || heads.some(({ current }) => current)) {
+      tick();
       const ownSeries = own[ownPlace];
       const least = leastOf(ownSeries?.labels, heads);
       const others = heads.filter(({ isLeast }) => isLeast).map((head) => head.take());

@@ -32,7 +32,7 @@ export function demandUntied(
   limits: Float64Array,
   control: QueryControl,
 ): void {
-  const { groups, groupOf } = groupSeries(candidates.series, grouping, without);
+  const { groups, groupOf } = groupSeries(candidates.series, grouping, without, control);
   const rowsOf: PackedRow[][] = groups.map(() => []);
   for (const [index, row] of candidates.rows.entries()) rowsOf[groupOf[index] as number]?.push(row);
   const stepsCount = limits.length;

@@ -155,7 +155,7 @@ export class HistogramSums {
         input.read(index, row);
         if (!row.histograms) return;
         if (operator !== 'sum' && operator !== 'avg') throw inexact(`k decides if ${operator} tells of histograms`);
-        grouped ??= groupSeries(input.series, grouping, without);
+        grouped ??= groupSeries(input.series, grouping, without, this.#control);
         const labels = grouped.groups[grouped.groupOf[index] as number] as Labels;
         const partials = new Map<number, HistogramPartial>();
         row.histograms.forEach((histogram, step) => {

@@ -27,11 +27,11 @@ export function sourcedInput(
 
 /** Reads labels only if they are asked for. Spreading it loses them. */
 class LazySourced implements SourcedSeries {
-  readonly dropsName: boolean;
+  readonly dropsName: boolean | undefined;
   readonly #output: OutputSeries;
-  readonly #source: Pick<OutputSeries, 'labels'>;
+  readonly #source: OutputSeries;
 
-  constructor(output: OutputSeries, source: Pick<OutputSeries, 'labels'>) {
+  constructor(output: OutputSeries, source: OutputSeries) {
     this.dropsName = output.dropsName;
     this.#output = output;
     this.#source = source;

@@ -59,7 +59,7 @@ export class Folding<A extends Accumulator, S extends OutputSeries> {
     evaluation: Evaluation,
   ) {
     this.#input = input;
-    this.#groups = groupSeries(input.series, node.grouping, node.without);
+    this.#groups = groupSeries(input.series, node.grouping, node.without, evaluation.control);
     const { length } = this.#groups.groups;
     this.#accumulator = makeAccumulator(length);
     this.#dropsName = new Uint8Array(length);

@@ -67,14 +67,14 @@ function buildUncounted(node: PlanNode, grid: Grid, context: BuildContext): Vect
       return new StepInvariantOperator(buildVector(node.expression, grid.first(), context));
     case 'negation': {
       const input = buildVector(node.expression, grid, context);
-      return mergeDuplicates(new NegationOperator(input, evaluation), grid.stepsCount);
+      return mergeDuplicates(new NegationOperator(input, evaluation), grid.stepsCount, evaluation.control);
     }
     case 'binary':
-      return mergeDuplicates(buildBinary(node, grid, context), grid.stepsCount);
+      return mergeDuplicates(buildBinary(node, grid, context), grid.stepsCount, evaluation.control);
     case 'aggregation':
       return buildAggregation(node, grid, context);
     case 'call':
-      return mergeDuplicates(buildCall(node, grid, context), grid.stepsCount);
+      return mergeDuplicates(buildCall(node, grid, context), grid.stepsCount, evaluation.control);
     case 'number':
     case 'string':
     case 'range-selector':

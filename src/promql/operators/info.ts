@@ -115,7 +115,7 @@ class InfoOperator implements VectorOperator {
     const target = isInfo ? undefined : targets.of(series.labels);
     if (!target) {
       const isKept = isInfo || this.#added.addTo(series.labels, []) !== undefined;
-      return isKept ? [{ ...series, labels: series.labels, inputIndex, when: undefined }] : [];
+      return isKept ? [{ dropsName: series.dropsName, labels: series.labels, inputIndex, when: undefined }] : [];
     }
     const statesByKey = new Map<string, { labels: Labels; states: number[] }>();
     const problems = new Map<number, string | Tie>();
@@ -132,7 +132,7 @@ class InfoOperator implements VectorOperator {
       const isMarked = new Uint8Array(target.states.length);
       for (const state of states) isMarked[state] = 1;
       const isAlways = states.length === target.states.length;
-      return { ...series, labels, inputIndex, when: isAlways ? undefined : { target, isMarked } };
+      return { dropsName: series.dropsName, labels, inputIndex, when: isAlways ? undefined : { target, isMarked } };
     });
   }
 

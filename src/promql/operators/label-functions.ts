@@ -29,7 +29,7 @@ export function replaceLabels(
       withLabels(each, labelReplace(each.labels, destination, replacement, source, regex), destination),
     ),
   );
-  return mergeDuplicates(renamed(input, series), stepsCount);
+  return mergeDuplicates(renamed(input, series), stepsCount, control);
 }
 
 function compilePattern(pattern: string): ReturnType<typeof compileRegex> {
@@ -61,7 +61,7 @@ export function joinLabels(
       return withLabels(each, each.labels.with(destination, joined), destination);
     }),
   );
-  return mergeDuplicates(renamed(input, series), stepsCount);
+  return mergeDuplicates(renamed(input, series), stepsCount, control);
 }
 
 function requireLabelName(name: string, role: 'source' | 'destination', caller: string): void {

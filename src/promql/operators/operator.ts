@@ -7,8 +7,8 @@ import type { FloatHistogram } from '../histograms/index.ts';
 
 export interface OutputSeries {
   readonly labels: Labels;
-  /** With delayed name removal: the metric name is removed when the query ends. Otherwise false, because the name is removed at once. */
-  readonly dropsName: boolean;
+  /** With delayed name removal: the metric name is removed when the query ends. Otherwise the name is removed at once. */
+  readonly dropsName?: boolean | undefined;
 }
 
 /** A series that is made of one or more stored series. */

@@ -137,7 +137,8 @@ function fillInstantIndexes(
   let foundCount = 0;
   setReach(into, samples, references, lookbackMs);
   const { first, end } = into;
-  indexes.fill(-1, 0, first).fill(-1, end);
+  // Even an empty `fill` takes longer than a step does.
+  if (end - first < indexes.length) indexes.fill(-1, 0, first).fill(-1, end);
   into.end = first;
   for (let step = first; step < end; step++) {
     const reference = references[step] as number;

@@ -60,7 +60,12 @@ export class KSelection<S extends OutputSeries> {
   constructor(node: SelectingNode, input: VectorOperator<S>, limits: Float64Array, evaluation: Evaluation) {
     const limitMax = validateLimits(limits);
     this.#isEmpty = limitMax < 1;
-    const { groups, groupOf } = groupSeries(this.#isEmpty ? [] : input.series, node.grouping, node.without);
+    const { groups, groupOf } = groupSeries(
+      this.#isEmpty ? [] : input.series,
+      node.grouping,
+      node.without,
+      evaluation.control,
+    );
     this.#node = node;
     this.#input = input;
     this.#limits = limits;

@@ -1,11 +1,13 @@
 // Removes metric names from results. Most functions and operators remove the name, with the reserved labels of type and unit. Series that
 // differ only in the name then have the same labels. They become one series, and it is an error if two of them have a value at the same
 // step. With delayed name removal, a function only marks the name, and it is removed when the query ends.
-import { columnOf, derivedList, factOf, Labels, listWithout, metricNameLabel, noteFact } from '../../model/index.ts';
+import { columnOf, factOf, Labels, listWithout, metricNameLabel, noteFact } from '../../model/index.ts';
+import type { QueryControl } from '../queryable.ts';
 import { duplicateLabelsError } from './errors.ts';
 import { metadataLabels } from './label-subset.ts';
 import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
+import { checking, WorkMeter } from './work-meter.ts';
 
 /** The fact that a list has no two equal series. If it is false, the list may have some. */
 const surelyDistinct = 'surely distinct';
@@ -24,50 +26,47 @@ function withoutName(labels: Labels): Labels {
 }
 
 /** Reads the labels of its input only if they are asked for. Spreading it loses them. */
-class LazySeries implements OutputSeries {
-  readonly dropsName = false;
-  readonly #input: Pick<OutputSeries, 'labels'>;
-  readonly #keepsName: boolean;
+class NamelessSeries implements OutputSeries {
+  readonly #input: OutputSeries;
   #labels: Labels | undefined;
 
-  constructor(input: Pick<OutputSeries, 'labels'>, keepsName: boolean) {
+  constructor(input: OutputSeries) {
     this.#input = input;
-    this.#keepsName = keepsName;
   }
 
   get labels(): Labels {
-    return (this.#labels ??= this.#keepsName ? this.#input.labels : withoutName(this.#input.labels));
+    return (this.#labels ??= withoutName(this.#input.labels));
   }
 }
 
-/** The output series of a selector. */
-export function outputsOf(series: readonly Pick<OutputSeries, 'labels'>[]): OutputSeries[] {
+/** The output series of a selector are the selected ones, of which no two are equal. */
+export function outputsOf(series: readonly OutputSeries[]): readonly OutputSeries[] {
   noteFact(series, surelyDistinct, () => true);
-  return derivedList(
-    series,
-    series.map((each) => new LazySeries(each, true)),
-  );
+  return series;
 }
 
 /** The output series of a function that changes the meaning of the values. */
-export function dropNames(series: readonly OutputSeries[], evaluation: Evaluation): OutputSeries[] {
-  if (evaluation.delayedNameRemoval) return series.map(({ labels }) => ({ labels, dropsName: true }));
+export function dropNames(
+  series: readonly OutputSeries[],
+  { delayedNameRemoval, control }: Evaluation,
+): OutputSeries[] {
+  if (delayedNameRemoval) return series.map(({ labels }) => ({ labels, dropsName: true }));
   const dropped = listWithout(
     series,
-    series.map((each) => new LazySeries(each, false)),
+    series.map((each) => new NamelessSeries(each)),
     metadataLabels,
   );
   // Series of one metric stay distinct, so their other labels need not be read.
   noteFact(
     dropped,
     surelyDistinct,
-    () => (areSurelyDistinct(series) && commonMetadata(series) !== undefined) || isAscending(dropped),
+    () => (areSurelyDistinct(series, control) && commonMetadata(series) !== undefined) || isAscending(dropped, control),
   );
   return dropped;
 }
 
 /** The name, type and unit of the series, as JSON. Undefined if they differ. */
-export function commonMetadata(series: readonly Pick<OutputSeries, 'labels'>[]): string | undefined {
+export function commonMetadata(series: readonly OutputSeries[]): string | undefined {
   return factOf(series, 'common metadata', () => {
     const values = metadataLabels.map((name) => {
       const column = columnOf(series, name);
@@ -78,15 +77,17 @@ export function commonMetadata(series: readonly Pick<OutputSeries, 'labels'>[]):
   });
 }
 
-function areSurelyDistinct(series: readonly OutputSeries[]): boolean {
-  return factOf(series, surelyDistinct, () => isAscending(series));
+function areSurelyDistinct(series: readonly OutputSeries[], control: QueryControl): boolean {
+  return factOf(series, surelyDistinct, () => isAscending(series, control));
 }
 
 /** Merges series with equal labels. Returns the same operator if there are none. */
-export function mergeDuplicates(operator: VectorOperator, stepsCount: number): VectorOperator {
-  if (areSurelyDistinct(operator.series)) return operator;
+export function mergeDuplicates(operator: VectorOperator, stepsCount: number, control: QueryControl): VectorOperator {
+  if (areSurelyDistinct(operator.series, control)) return operator;
   const membersByKey = new Map<string, number[]>();
+  const work = new WorkMeter(control);
   for (const [index, { labels }] of operator.series.entries()) {
+    work.addSeries();
     const members = membersByKey.get(labels.key());
     if (members) members.push(index);
     else membersByKey.set(labels.key(), [index]);
@@ -96,8 +97,10 @@ export function mergeDuplicates(operator: VectorOperator, stepsCount: number): V
 }
 
 /** A fast check: in strictly ascending order, no two series are equal. Most vectors have this order from the storage. */
-function isAscending(series: readonly OutputSeries[]): boolean {
-  return series.every(({ labels }, i) => i === 0 || Labels.compare((series[i - 1] as OutputSeries).labels, labels) < 0);
+function isAscending(series: readonly OutputSeries[], control: QueryControl): boolean {
+  return series.every(
+    checking(control, ({ labels }, i) => i === 0 || Labels.compare((series[i - 1] as OutputSeries).labels, labels) < 0),
+  );
 }
 
 class MergedOperator implements VectorOperator {
@@ -152,13 +155,15 @@ function demandApart(row: Row, addition: Row): void {
 }
 
 /** The last step of delayed name removal: removes marked names and merges duplicates. */
-export function removeMarkedNames(operator: VectorOperator, stepsCount: number): VectorOperator {
+export function removeMarkedNames(operator: VectorOperator, stepsCount: number, control: QueryControl): VectorOperator {
   if (!operator.series.some(({ dropsName }) => dropsName)) return operator;
-  const series = operator.series.map(({ labels, dropsName }) => ({
-    labels: dropsName ? withoutName(labels) : labels,
-    dropsName: false,
-  }));
-  return mergeDuplicates(renamed(operator, series), stepsCount);
+  const series = operator.series.map(
+    checking(control, ({ labels, dropsName }) => ({
+      labels: dropsName ? withoutName(labels) : labels,
+      dropsName: false,
+    })),
+  );
+  return mergeDuplicates(renamed(operator, series), stepsCount, control);
 }
 
 /** The same rows with other labels. */

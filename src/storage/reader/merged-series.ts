@@ -15,7 +15,7 @@ import type { TimeInterval } from '../part/index.ts';
 import { maskSamples, rangesOutside } from '../tombstones.ts';
 import type { ListLabels } from './list-labels.ts';
 import type { FingerprintList, SeriesPlaces } from './series-list.ts';
-import type { Source } from './sources.ts';
+import { noIntervals, type Source } from './sources.ts';
 
 interface SelectionOptions {
   /** Ordered by their first samples. */
@@ -80,13 +80,13 @@ export class SelectionReader {
     into.clear();
     this.#other.countMax = into.countMax;
     if (startMs > endMs) return;
-    const fingerprint = (): Uint8Array => this.#fingerprintOf(series);
+    const clipped = startMs === range.startMs && endMs === range.endMs ? range : { startMs, endMs };
     const end = firstPlace[series + 1] as number;
     for (let place = firstPlace[series] as number; place < end; place++) {
       const source = this.#sources[placeSource[place] as number] as Source;
       if (source.minMs > endMs || source.maxMs < startMs) continue;
       const index = placeIndex[place] as number;
-      this.#add(source, index, { startMs, endMs }, source.deletedIntervals(index, fingerprint), into);
+      this.#add(source, index, clipped, this.#deletedIn(source, index, series), into);
     }
   }
 
@@ -98,7 +98,7 @@ export class SelectionReader {
     for (let place = firstPlace[series] as number; place < (firstPlace[series + 1] as number); place++) {
       const source = this.#sources[placeSource[place] as number] as Source;
       const index = placeIndex[place] as number;
-      const deleted = [...source.deletedIntervals(index, () => this.#fingerprintOf(series)), ...expired];
+      const deleted = [...this.#deletedIn(source, index, series), ...expired];
       sources.push({
         extent: { startMs: source.minMs, endMs: source.maxMs },
         read: (samples, range) => {
@@ -112,6 +112,10 @@ export class SelectionReader {
       });
     }
     this.#uniter?.unite(sources, field, into);
+  }
+
+  #deletedIn(source: Source, index: number, series: number): readonly TimeInterval[] {
+    return source.hasDeletions ? source.deletedIntervals(index, this.#fingerprintOf(series)) : noIntervals;
   }
 
   #add(

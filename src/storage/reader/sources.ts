@@ -42,11 +42,13 @@ export interface Source {
   readonly readRollups?: ReadRollups | undefined;
   /** True if `read` sets the timestamps key, or leaves a valid one. */
   readonly keepsTimestampsKey: boolean;
-  /** The deleted intervals of a series in this source. `fingerprint` is called only if anything is deleted. */
-  deletedIntervals(index: number, fingerprint: () => Uint8Array): readonly TimeInterval[];
+  /** False if `deletedIntervals` is empty for all series. */
+  readonly hasDeletions: boolean;
+  /** The deleted intervals of a series in this source. */
+  deletedIntervals(index: number, fingerprint: Uint8Array): readonly TimeInterval[];
 }
 
-const noIntervals: readonly TimeInterval[] = [];
+export const noIntervals: readonly TimeInterval[] = [];
 
 export interface PartSourceOptions {
   readonly part: Part;
@@ -67,6 +69,7 @@ export class DoubtedSamples extends TimbalaError {
 export class PartSource implements Source {
   readonly minMs: number;
   readonly maxMs: number;
+  readonly hasDeletions: boolean;
   readonly appendsAnywhere = false;
   readonly keepsTimestampsKey = true;
   readonly readRollups: ReadRollups | undefined;
@@ -83,6 +86,7 @@ export class PartSource implements Source {
     this.#part = part;
     this.#positions = positions;
     this.#deleted = deleted;
+    this.hasDeletions = deleted !== undefined;
     this.#onDamage =
       onDamage &&
       ((error) => {
@@ -153,10 +157,10 @@ export class PartSource implements Source {
     return this.#positions.subarray(index + 1);
   }
 
-  deletedIntervals(index: number, fingerprint: () => Uint8Array): readonly TimeInterval[] {
+  deletedIntervals(index: number, fingerprint: Uint8Array): readonly TimeInterval[] {
     if (!this.#deleted) return noIntervals;
     try {
-      return this.#deleted(fingerprint(), () => this.labels(index));
+      return this.#deleted(fingerprint, () => this.labels(index));
     } catch (error) {
       if (!this.#onDamage) throw error;
       this.#onDamage(error);
@@ -206,6 +210,7 @@ const fetchedCount = 64;
 abstract class HeadSource implements Source {
   readonly minMs: number;
   readonly maxMs: number;
+  readonly hasDeletions: boolean;
   readonly appendsAnywhere = true;
   readonly keepsTimestampsKey = false;
   readonly refs: Uint32Array<ArrayBuffer>;
@@ -221,6 +226,7 @@ abstract class HeadSource implements Source {
     this.#labels = index.labelsOf(refs);
     this.refs = refs;
     this.#deleted = deleted;
+    this.hasDeletions = deleted !== undefined;
     this.minMs = range.minMs;
     this.maxMs = range.maxMs;
   }
@@ -253,8 +259,8 @@ abstract class HeadSource implements Source {
     return this.#index.columnOf(this.refs, name);
   }
 
-  deletedIntervals(index: number, fingerprint: () => Uint8Array): readonly TimeInterval[] {
-    return this.#deleted?.(fingerprint(), () => this.#index.labels(this.refs[index] as number)) ?? noIntervals;
+  deletedIntervals(index: number, fingerprint: Uint8Array): readonly TimeInterval[] {
+    return this.#deleted?.(fingerprint, () => this.#index.labels(this.refs[index] as number)) ?? noIntervals;
   }
 
   /** Most queries read their series in order. */
