@@ -81,6 +81,7 @@ export interface NodeStatusPage {
     readonly queryMs: number;
     /** Intermediate results of one query, and of all queries of one worker. */
     readonly queryBytes: number;
+    readonly queriesBytes: number;
     readonly queryWorkerBytes: number;
     readonly queryWorkers: number;
     /** One write, before and after decompression. */

@@ -2,6 +2,7 @@
 // with the error, and the thread that started it reacts to that.
 import { flushCompileCache } from 'node:module';
 import {
+  collectGarbage,
   collectStartGarbage,
   createChannel,
   logBugs,
@@ -30,6 +31,7 @@ const ports: ThreadPorts = {
   network: new NodeNetwork(),
   cipher: new NodeAesGcm(),
   openDisk: (directory) => new NodeDisk(directory),
+  collectGarbage,
   lowerThreadPriority,
   waitWhileZero,
   client: new NodeHttpClient(),

@@ -31,6 +31,7 @@ export { ProcessThreads } from './threads.ts';
 export { createChannel, ThreadWorkers, waitWhileZero, workerStart } from './workers.ts';
 export { memoryBytes } from './memory-limit.ts';
 export { openObjectStore, openObjectStoreOfNode } from './objects.ts';
+export { collectGarbage } from './garbage.ts';
 export { collectStartGarbage } from './start-garbage.ts';
 export { scratchDisk } from './scratch.ts';
 export { settingChecks } from './setting-checks.ts';

@@ -35,6 +35,7 @@ export const watchedWork: ReadonlyMap<string, readonly [work: string, pauseMs: n
   ['front-ended', ['A thread for writes', mediumMs]],
   ['lane-thread-ended', ['A thread for writes', mediumMs]],
   ['rules-worker-died', ['The rule evaluation thread', mediumMs]],
+  ['replica-worker-died', ['The thread that reads for other members', mediumMs]],
   ['piece-worker-died', ['The thread that copies data to a new node', mediumMs]],
   ['hello-failed', ['Exchanging the cluster state', shortMs]],
   ['documents-not-exchanged', ['Exchanging rules and limits with other members', shortMs]],

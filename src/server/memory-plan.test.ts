@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import fc from 'fast-check';
 import { gib, mib } from '../base/index.ts';
 import { WireKernel } from '../wasm/index.ts';
 import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
@@ -7,11 +8,11 @@ import { memoryBytesMin, planMemory } from './memory-plan.ts';
 
 /** Sum of all parts of a plan, without the memory of an idle node. */
 function sumOf(plan: ReturnType<typeof planMemory>): number {
-  const ofWorker = 1.5 * plan.queryCacheBytesMax + plan.queryMemoryBytesMax;
+  const ofWorker = 1.5 * plan.queryCacheBytesMax;
   const ofWrites = 2 * plan.headBytesMax + (1 + plan.frontsCount) * plan.seriesCacheBytesMax + plan.pendingBytesMax;
   const writingCount = plan.writersCount === 0 ? 1 : Math.max(2, plan.writersCount);
   const ofParts = writingCount * (plan.partIndexBytesMax + plan.mergeCacheBytesMax) + plan.writersCount * 32 * mib;
-  return ofWrites + ofParts + plan.queryWorkersMax * ofWorker;
+  return ofWrites + ofParts + plan.queryWorkersMax * ofWorker + plan.queryBudget.bytesMax;
 }
 
 test('the parts of a plan leave memory for the node itself, whatever the limit and the processors', () => {
@@ -21,10 +22,43 @@ test('the parts of a plan leave memory for the node itself, whatever the limit a
       const leftBytes = memoryBytes - sumOf(plan);
       assert.ok(leftBytes >= 256 * mib, `${memoryBytes / mib} MiB leave ${leftBytes / mib} MiB`);
       assert.ok(plan.headBytesMax >= 16 * mib);
-      assert.ok(plan.queryMemoryBytesMax >= 16 * mib);
+      assert.ok(plan.queryBudget.queryBytesMax >= 16 * mib);
       assert.ok(plan.queriesActiveMax >= plan.queryWorkersMax);
     }
   }
+});
+
+const machines = fc.record({
+  memoryBytes: fc.integer({ min: 0, max: 1000 }).map((step) => Math.floor(memoryBytesMin * 1.005 ** step)),
+  processorsCount: fc.integer({ min: 1, max: 32 }),
+  isClustered: fc.boolean(),
+  isScraping: fc.boolean(),
+});
+
+test('more memory or more processors never lower what one query or read may use', () => {
+  const property = fc.property(machines, fc.nat(1024), fc.nat(64), (machine, moreMib, moreProcessors) => {
+    const { memoryBytes, processorsCount, isClustered, isScraping } = machine;
+    const budgetOf = (bytes: number, count: number) =>
+      planMemory(bytes, count, isClustered, undefined, isScraping).queryBudget;
+    const small = budgetOf(memoryBytes, processorsCount);
+    const large = budgetOf(memoryBytes + moreMib * mib, processorsCount + moreProcessors);
+    assert.ok(large.queryBytesMax >= small.queryBytesMax);
+    assert.ok(large.answerBytesMax >= small.answerBytesMax);
+  });
+  fc.assert(property, { numRuns: 5000 });
+});
+
+test('the largest query fits beside the reserves, and into the heap of its thread', () => {
+  const property = fc.property(machines, ({ memoryBytes, processorsCount, isClustered, isScraping }) => {
+    const { queryBudget: budget, heaps } = planMemory(memoryBytes, processorsCount, isClustered, undefined, isScraping);
+    const { client, rule, read } = budget.reservedBytes;
+    assert.ok(budget.queryBytesMax + budget.forSmallBytes + rule + read < budget.bytesMax);
+    assert.ok(!isClustered || budget.answerBytesMax + client + rule < budget.bytesMax);
+    assert.ok(Math.max(budget.queryBytesMax, budget.answerBytesMax) < budget.threadBytesMax);
+    for (const heap of [heaps.query, heaps.replica])
+      assert.ok(budget.threadBytesMax < heap.maxOldGenerationSizeMb * mib);
+  });
+  fc.assert(property, { numRuns: 1000 });
 });
 
 test('the head grows with the memory, in lanes of at most 2 GiB, and gets threads from eight processors on', () => {
@@ -49,7 +83,7 @@ test('a number of lanes that the operator sets holds, if there is memory for it'
 test('queries of a large machine get fixed sizes, and not more', () => {
   const plan = planMemory(64 * gib, 4);
   assert.equal(plan.queryCacheBytesMax, 256 * mib);
-  assert.equal(plan.queryMemoryBytesMax, 2 * gib);
+  assert.equal(plan.queryBudget.queryBytesMax, gib);
   assert.equal(plan.queriesActiveMax, 20);
   assert.equal(plan.queryWorkersMax, 2);
 });

@@ -2,7 +2,7 @@
 // nor the system kills the process. With plenty of memory, each part gets a size that suits everyone.
 import { gib, mib, TimbalaError } from '../base/index.ts';
 import { laneBytesMax, laneBytesMin, lanesMax } from '../storage/index.ts';
-import { queriesActiveMax } from './bounds.ts';
+import { queriesActiveMax, queryBytesMax } from './bounds.ts';
 
 /** Limits of a thread's JavaScript heap, in the form that worker threads take. */
 export interface HeapLimits {
@@ -27,6 +27,27 @@ export type HeapRole =
   | 'config'
   | 'operator'
   | 'passwords';
+
+/** Intermediate results and answers of queries, of rules, and of other members' reads. */
+export interface QueryBudgetPlan {
+  /** All of them together, with their garbage. */
+  readonly bytesMax: number;
+  /** What the other two uses must leave to each. */
+  readonly reservedBytes: { readonly client: number; readonly rule: number; readonly read: number };
+  /** What large queries of clients must leave to small ones. */
+  readonly forSmallBytes: number;
+  /** One query. It does not depend on the processors, so a node answers the same queries on every machine. */
+  readonly queryBytesMax: number;
+  /** One read of another member. */
+  readonly answerBytesMax: number;
+  /** All that one thread holds. Its heap must have room even if none of that is in buffers. */
+  readonly threadBytesMax: number;
+  /**
+   * One query or read in a further worker. A larger one moves to the first worker or to the replica worker, because the C allocator
+   * keeps freed buffers for the thread that has used them.
+   */
+  readonly shareBytesMax: number;
+}
 
 export interface MemoryPlan {
   /** Limit of the whole node. */
@@ -60,8 +81,7 @@ export interface MemoryPlan {
   readonly queriesActiveMax: number;
   /** Cache of one query worker: decoded blocks of parts, and data about series. */
   readonly queryCacheBytesMax: number;
-  /** Intermediate results and answers of one query worker. */
-  readonly queryMemoryBytesMax: number;
+  readonly queryBudget: QueryBudgetPlan;
   /** Definitions, results and alerts of all rules. It is a part of the heap of their worker. */
   readonly rulesBytesMax: number;
   /** Answers of targets, their layouts, and samples that wait for storage. 0 if the node does not scrape. */
@@ -146,6 +166,51 @@ const queryWorkersMax = 16;
 /** If there is less than this for each worker, one worker is enough: each uses 25 MiB when idle. */
 const queryWorkerBytesMin = 96 * mib;
 
+/** The rest of the memory for queries is for the caches of their workers. */
+const budgetShareOfQueries = 0.7;
+/** Up to this size, the budget does not pay for the caches. A small node could otherwise not spare the reserves. */
+const smallBudgetBytes = 192 * mib;
+const budgetShares = { query: 0.7, rules: 0.1, reads: 0.1, small: 0.05 };
+/** The part of `clusterBytes` that adds to the reserve for other members' reads. */
+const clusterReadsBytes = 32 * mib;
+/** The rest of a heap is for code, for caches, and for what a query does not count. */
+const heapShares = { query: 0.6, thread: 0.75 };
+
+function planQueries(
+  queriesBytes: number,
+  heapBytes: number,
+  processorsCount: number,
+  isClustered: boolean,
+): Pick<MemoryPlan, 'queryWorkersMax' | 'queriesActiveMax' | 'queryCacheBytesMax' | 'queryBudget'> {
+  // At least two if there is memory for them, so that one heavy query does not delay all others. Main, ingester and
+  // compactor need processors, too.
+  const wantedWorkers = Math.max(2, Math.min(queryWorkersMax, processorsCount - 2));
+  const workersMax = Math.max(1, Math.min(wantedWorkers, Math.floor(queriesBytes / queryWorkerBytesMin)));
+  const usualCount = Math.floor((budgetShareOfQueries * queriesBytes) / usualQueryBytes);
+  const budgetBytes = Math.max(budgetShareOfQueries * queriesBytes, Math.min(queriesBytes, smallBudgetBytes));
+  const part = (share: number): number => Math.floor(share * budgetBytes);
+  const oneBytesMax = Math.floor(Math.min(queryBytesMax, heapShares.query * heapBytes));
+  return {
+    queryWorkersMax: workersMax,
+    queriesActiveMax: Math.max(workersMax, Math.min(queriesActiveMax, usualCount)),
+    // The data about series take about half as much again as the blocks of parts.
+    queryCacheBytesMax: Math.floor(Math.min(256 * mib, queriesBytes / workersMax / 5)),
+    queryBudget: {
+      bytesMax: part(1) + (isClustered ? clusterReadsBytes : 0),
+      reservedBytes: {
+        client: part(budgetShares.small),
+        rule: part(budgetShares.rules),
+        read: isClustered ? part(budgetShares.reads) + clusterReadsBytes : 0,
+      },
+      forSmallBytes: part(budgetShares.small),
+      queryBytesMax: Math.min(oneBytesMax, part(budgetShares.query)),
+      answerBytesMax: Math.min(oneBytesMax, part(budgetShares.query) + clusterReadsBytes),
+      threadBytesMax: heapShares.thread * heapBytes,
+      shareBytesMax: part(1 / workersMax),
+    },
+  };
+}
+
 /** The other processors are for writes and queries. */
 const processorsPerWriter = 3;
 /** Memory of a writer's thread without a job, and the least that makes it worth starting: enough for the index of a million series. */
@@ -206,15 +271,6 @@ export function planMemory(
   const growing = (name: keyof typeof largeShares): number =>
     shares[name] * (spareBytes - aboveBytes) + largeShares[name] * aboveBytes;
   const lanes = planLanes(growing('head'), processorsCount, lanesCount);
-  const queriesBytes = growing('queries');
-  // At least two if there is memory for them, so that one heavy query does not delay all others. Main, ingester and
-  // compactor need processors, too.
-  const wantedWorkers = Math.max(2, Math.min(queryWorkersMax, processorsCount - 2));
-  const workersMax = Math.max(1, Math.min(wantedWorkers, Math.floor(queriesBytes / queryWorkerBytesMin)));
-  const workerBytes = queriesBytes / workersMax;
-  // The data about series take about half as much again as the blocks of parts.
-  const queryCacheBytesMax = Math.floor(Math.min(256 * mib, workerBytes / 5));
-  const queryMemoryBytesMax = Math.floor(Math.min(2 * gib, workerBytes - 1.5 * queryCacheBytesMax));
   // V8 counts a thread's buffers and unshared kernels too, touched or not. Above twice the limit, it collects garbage without a pause.
   const heap = (old: number, young: number, outsideBytes = 0): HeapLimits => ({
     maxOldGenerationSizeMb: Math.floor(Math.max(128, Math.min(old, memoryBytes / mib / 4)) + outsideBytes / 2 / mib),
@@ -225,6 +281,7 @@ export function planMemory(
   const requestBytesMax = part(shares.request, 32 * mib);
   const decoderBytes = decoderBytesPerRequestByte * requestBytesMax + fronts.seriesCacheBytesMax;
   const pieceIndexBytesMax = part(shares.pieceIndex, 2 * gib);
+  const query = heap(2048, 24);
   const rules = heap(2048, 8);
   const scrape = heap(4096, 8, scrapeBytesMax);
   return {
@@ -236,13 +293,7 @@ export function planMemory(
     ...writers,
     pieceIndexBytesMax,
     pieceCacheBytesMax: part(shares.pieceCache, 32 * mib),
-    queryWorkersMax: workersMax,
-    queriesActiveMax: Math.max(
-      workersMax,
-      Math.min(queriesActiveMax, Math.floor((workersMax * queryMemoryBytesMax) / usualQueryBytes)),
-    ),
-    queryCacheBytesMax,
-    queryMemoryBytesMax,
+    ...planQueries(growing('queries'), query.maxOldGenerationSizeMb * mib, processorsCount, isClustered),
     rulesBytesMax: rulesShareOfHeap * rules.maxOldGenerationSizeMb * mib,
     scrapeBytesMax,
     discoveryBytesMax: discoveryShareOfHeap * scrape.maxOldGenerationSizeMb * mib,
@@ -252,11 +303,11 @@ export function planMemory(
       compactor: heap(1024, 6, writers.partIndexBytesMax),
       lane: heap(64, 1),
       writer: heap(1024, 6, writers.partIndexBytesMax),
-      replica: heap(1024, 16),
+      replica: { ...query, maxYoungGenerationSizeMb: 16 },
       pieces: heap(1024, 6, pieceIndexBytesMax),
       shares: heap(1024, 6, pieceIndexBytesMax),
       gossip: heap(256, 4),
-      query: heap(2048, 24),
+      query,
       otlp: heap(512, 16),
       rules,
       scrape,

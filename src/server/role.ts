@@ -31,6 +31,8 @@ export interface ThreadPorts {
   openDisk(directory: string): Disk;
   /** Lowers the priority of the calling thread: queries and compaction must not delay the WAL. */
   lowerThreadPriority(niceness: number): void;
+  /** Collects the thread's garbage at once. `shrinksHeap` is slower. Absent if the worker shares its thread. */
+  readonly collectGarbage?: (shrinksHeap: boolean) => void;
   /** Blocks the thread until another one has set the first word. Absent if the worker shares its thread. */
   readonly waitWhileZero?: (words: Int32Array) => void;
 }

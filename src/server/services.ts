@@ -316,7 +316,7 @@ export class NodeServices {
     const { ingester, compactor, replicaIngester, replicaCompactor } = this.storage;
     if (!cluster || !replicaIngester || !replicaCompactor) return;
     const hasClientsWaiting = (): boolean => this.queue.room.isOverHalf;
-    const actors = { ingester, compactor, replicaIngester, replicaCompactor, hasClientsWaiting };
+    const actors = { ingester, compactor, replicaIngester, replicaCompactor, queries: this.queries, hasClientsWaiting };
     const isRetentionGiven = given.retention !== undefined && retention.namesTime;
     const start = this.#storageStart;
     const { ClusterMember: Member } = await import('./cluster/member.ts');

@@ -6,10 +6,10 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { oneSample, postWrite, startTestNode, writeBody } from '../fixtures/server/node.ts';
 
-/** An answer of 9 MB, whose query holds 7 MB. A worker has 27 MB here. */
+/** An answer of 9 MB, whose query holds 7 MB. Large queries have 34 MB here. */
 const seriesCount = 40;
 const stepsCount = 11_000;
-const readersCount = 3;
+const readersCount = 4;
 
 interface Reader {
   readonly socket: Socket;

@@ -2,9 +2,12 @@
 // evaluation that has none of them.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mib, minuteMs, SeededRandom } from '../../src/base/index.ts';
+import { gib, mib, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { type ListFacts, Matcher, type Tenants } from '../../src/model/index.ts';
+import { createInlineChannel } from '../../src/ports/index.ts';
 import { LimitedQueryControl, PromqlEngine, ReplicaLabels, seriesView } from '../../src/promql/index.ts';
+import { planMemory } from '../../src/server/memory-plan.ts';
+import { newLedgerMemory } from '../../src/server/query/ledger.ts';
 import { QueryMemory, SharedQueryControl } from '../../src/server/query/memory.ts';
 import { type Session, TypedCalls } from '../../src/server/query/typed-calls.ts';
 import { encodeSelectors } from '../../src/storage/index.ts';
@@ -53,13 +56,15 @@ class StaleCache extends ForgetfulCache {
 
 /** The rules of a query worker. Each has `bytesMax`. */
 function rulesOver({ storage, clock }: World, bytesMax = 64 * mib) {
-  const memory = new QueryMemory(1024 * mib);
+  const queryBudget = { ...planMemory(8 * gib, 2).queryBudget, queryBytesMax: bytesMax };
+  const start = { memory: { queryBudget }, account: { ofNode: newLedgerMemory(), ofThread: newLedgerMemory() } };
+  const memory = new QueryMemory({ start, channels: { budget: createInlineChannel()[0] }, ports: {} });
   const sessions: Session[] = [];
   const calls = new TypedCalls({
     clock,
     engine,
     rulesBytesMax: 64 * mib,
-    control: () => new SharedQueryControl({ bytesMax }, memory),
+    control: () => new SharedQueryControl({ use: 'rule', allowance: 'all' }, memory),
     openSession: () => sessions[sessions.push(storage.reader.openQuerySession()) - 1] as Session,
     view: viewOf,
   });
@@ -67,7 +72,7 @@ function rulesOver({ storage, clock }: World, bytesMax = 64 * mib) {
     const queries = texts.map((text) => ({ text, timeMs: clock.nowMs(), isRepeated: true }));
     const patienceMs = isUnited ? minuteMs : undefined;
     const results = await clock.runUntil(calls.evaluate({ id: 1, tenants, queuedMs: 0, queries, patienceMs }));
-    assert.equal(memory.bytes, 0);
+    assert.equal(memory.heldBytes, 0);
     return { results, readsCount: sessions.splice(0).length };
   };
 }

@@ -1,7 +1,7 @@
 // Reads a node's share of a cluster query: the samples of the partitions and times that the plan assigns to it. The
 // answer is a sequence of frames of limited size, from one fixed state of the storage. Each frame is made when it is
 // requested.
-import { mib, TimbalaError } from '../../base/index.ts';
+import { TimbalaError } from '../../base/index.ts';
 import type { ReadSelection } from '../../cluster/index.ts';
 import { encodeLabels, type ReadSegment } from '../../model/index.ts';
 import type { StoredShare } from '../../promql/index.ts';
@@ -14,9 +14,14 @@ import { SegmentSession } from './segment-session.ts';
 import { writeTextFrames } from './text-frame.ts';
 import { decodeWanted, type WantedLabels } from './wanted.ts';
 
-/** Memory for the snapshots of one answer, and of all active answers. */
-const answerBytesMax = 512 * mib;
-const answersBytesMax = 1024 * mib;
+/** Counts the memory of one answer. */
+export interface AnswerMemory {
+  /** A negative `count` releases memory. Throws READ_TOO_LARGE, and STORE_BUSY if others hold too much. */
+  readonly addBytes: (count: number) => void;
+  readonly release: () => void;
+}
+
+const unlimited = (): AnswerMemory => ({ addBytes: () => {}, release: () => {} });
 
 /** Evaluates a fragment over a share (evaluateFragment of promql). Yields one frame. */
 export type FragmentEvaluator = (
@@ -24,16 +29,18 @@ export type FragmentEvaluator = (
   range: { readonly fromMs: number; readonly toMs: number },
   share: StoredShare,
   control: ReadControl,
+  timeMsMax: number,
 ) => Promise<Uint8Array<ArrayBuffer>>;
 
 export class AnswerReader {
   readonly #reader: Reader;
   readonly #evaluate: FragmentEvaluator;
-  #bytes = 0;
+  readonly #openMemory: () => AnswerMemory;
 
-  constructor(reader: Reader, evaluate: FragmentEvaluator) {
+  constructor(reader: Reader, evaluate: FragmentEvaluator, openMemory = unlimited) {
     this.#reader = reader;
     this.#evaluate = evaluate;
+    this.#openMemory = openMemory;
   }
 
   /**
@@ -45,11 +52,16 @@ export class AnswerReader {
     selection: ReadSelection,
     segments: readonly ReadSegment[],
     signal?: AbortSignal,
+    fragmentMsMax = Infinity,
   ): AsyncGenerator<Uint8Array<ArrayBuffer>, void, undefined> {
     const wanted = decodeWanted(selection.wanted);
     const mayLack = wanted.kind === 'samples' && wanted.requests.some((request) => request.mayLack);
     const session = mayLack ? this.#reader.openQuerySession() : this.#reader.openSession();
-    const control = new AnswerControl((count) => this.#take(count), signal);
+    const { addBytes, release } = this.#openMemory();
+    const check = (): void => {
+      if (signal?.aborted) throw readCancelled();
+    };
+    const control = { check, addBytes };
     try {
       const shown = new SegmentSession(session, segments, this.#reader);
       if (wanted.kind === 'samples')
@@ -57,18 +69,11 @@ export class AnswerReader {
       else if (wanted.kind === 'digests')
         yield await answerDigests(this.#reader, session, wanted.request, segments, control);
       else if (wanted.kind === 'labels') yield* writeTextFrames(await textsOf(shown, wanted.request, control));
-      else yield await sharing(this.#evaluate(wanted.encoded, selection, shown, control));
+      else yield await sharing(this.#evaluate(wanted.encoded, selection, shown, control, fragmentMsMax));
     } finally {
       session.close();
-      control.release();
+      release();
     }
-  }
-
-  #take(count: number): void {
-    if (count > 0 && this.#bytes + count > answersBytesMax) {
-      throw new TimbalaError('STORE_BUSY', `running queries already need more than ${answersBytesMax / mib} MiB`);
-    }
-    this.#bytes += count;
   }
 }
 
@@ -91,36 +96,5 @@ async function sharing<T>(evaluated: Promise<T>): Promise<T> {
   } catch (error) {
     if (!(error instanceof TimbalaError) || /^(?:PART|STORAGE|STORE|LOG|READ)_/.test(error.code)) throw error;
     throw new TimbalaError('READ_NOT_SHARED', error.message, { cause: error });
-  }
-}
-
-class AnswerControl implements ReadControl {
-  readonly #take: (count: number) => void;
-  readonly #signal: AbortSignal | undefined;
-  #bytes = 0;
-
-  constructor(take: (count: number) => void, signal: AbortSignal | undefined) {
-    this.#take = take;
-    this.#signal = signal;
-  }
-
-  check(): void {
-    if (this.#signal?.aborted) throw readCancelled();
-  }
-
-  addBytes(count: number): void {
-    if (this.#bytes + count > answerBytesMax) {
-      throw new TimbalaError(
-        'READ_TOO_LARGE',
-        `a node would need more than ${answerBytesMax / mib} MiB for its part of the query; select fewer series or a shorter range`,
-      );
-    }
-    this.#take(count);
-    this.#bytes += count;
-  }
-
-  release(): void {
-    this.#take(-this.#bytes);
-    this.#bytes = 0;
   }
 }

@@ -21,12 +21,18 @@ async function requestOf(text: string): Promise<FragmentRequest> {
   return asked;
 }
 
-test('a fragment ends when it is cancelled, and after ten seconds', async () => {
+test('a fragment ends when it is cancelled, and when its time is over', async () => {
   const clock = new SimClock(0);
   const { encoded } = await requestOf('sum(m)');
   const range = { fromMs: -secondMs * 3600, toMs: 1000 };
   const evaluate = (check: () => void): Promise<unknown> =>
-    fragmentEvaluator(clock)(encoded, range, shareOf(new MemoryQueryable()), { check, addBytes: () => undefined });
+    fragmentEvaluator(clock)(
+      encoded,
+      range,
+      shareOf(new MemoryQueryable()),
+      { check, addBytes: () => undefined },
+      10 * secondMs,
+    );
   await evaluate(() => undefined);
   const left = (): void => {
     throw new TimbalaError('READ_CANCELLED', 'nobody waits');

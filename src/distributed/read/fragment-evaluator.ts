@@ -1,17 +1,14 @@
 // Evaluates a fragment of another node's query over this node's share, with limits of its own.
-import { secondMs } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import { evaluateFragment, type GrowthKernel, LimitedQueryControl } from '../../promql/index.ts';
 import type { FragmentEvaluator } from './answer-reader.ts';
 
-/** Time limit of a fragment. After it, the other node reads samples instead. */
-const fragmentTimeMaxMs = 10 * secondMs;
 /** Other work in this thread waits at most this long for a fragment. */
 const fragmentSliceMs = 10;
 
 export function fragmentEvaluator(clock: Clock, growthKernel?: GrowthKernel): FragmentEvaluator {
-  return (encoded, range, session, control) => {
-    const endMs = clock.monotonicMs() + fragmentTimeMaxMs;
+  return (encoded, range, session, control, timeMsMax) => {
+    const endMs = clock.monotonicMs() + timeMsMax;
     const limits = new LimitedQueryControl({ state: () => (clock.monotonicMs() > endMs ? 'timeout' : 'run') });
     const limited = {
       check: () => {

@@ -1,4 +1,5 @@
 export { agree, type AskedDigests, bitmapOf } from './agreement.ts';
+export type { AnswerMemory } from './answer-reader.ts';
 export { isWorthAgreeing } from './owner-aggregation.ts';
 export { ReadIds } from './query-reads.ts';
 export { ClusterSession, type ClusterSessionOptions } from './read-session.ts';

@@ -3,17 +3,22 @@ import type { Clock } from '../../ports/index.ts';
 import type { GrowthKernel } from '../../promql/index.ts';
 import { CellReader, type Reader } from '../../storage/index.ts';
 import type { ReplicaReader } from '../store/replica-store.ts';
-import { AnswerReader } from './answer-reader.ts';
+import { type AnswerMemory, AnswerReader } from './answer-reader.ts';
 import { fragmentEvaluator } from './fragment-evaluator.ts';
 
-export function readerForReplica(reader: Reader, clock: Clock, growthKernel?: GrowthKernel): ReplicaReader {
+export function readerForReplica(
+  reader: Reader,
+  clock: Clock,
+  growthKernel?: GrowthKernel,
+  openMemory?: () => AnswerMemory,
+): ReplicaReader {
   const cells = new CellReader(reader);
-  const answers = new AnswerReader(reader, fragmentEvaluator(clock, growthKernel));
+  const answers = new AnswerReader(reader, fragmentEvaluator(clock, growthKernel), openMemory);
   return {
     digests: (extent) => cells.digests(extent),
     digestsOf: (partitions, startMs, endMs) => cells.digestsOf(partitions, startMs, endMs),
     scan: (extent) => cells.scan(extent),
     heldPartitions: () => cells.heldPartitions(),
-    read: (selection, segments, signal) => answers.read(selection, segments, signal),
+    read: (...asked) => answers.read(...asked),
   };
 }

@@ -100,7 +100,13 @@ export type ReaderMethods = {
   /** The first call for a read says what is read. Undefined at the end, which closes the read. */
   readonly nextOfRead: (argument: {
     readonly readId: number;
-    readonly first: { readonly selection: ReadSelection; readonly segments: readonly ReadSegment[] } | undefined;
+    readonly first:
+      | {
+          readonly selection: ReadSelection;
+          readonly segments: readonly ReadSegment[];
+          readonly fragmentMsMax: number | undefined;
+        }
+      | undefined;
   }) => Uint8Array | undefined;
   readonly closeRead: (argument: { readonly readId: number }) => void;
 };
@@ -257,7 +263,7 @@ export function serveReplicaReader(channel: Channel, reader: ReplicaReader): voi
     nextOfRead: async ({ readId, first }) => {
       if (first) {
         const stop = new AbortController();
-        reads.open(readId, reader.read(first.selection, first.segments, stop.signal), stop);
+        reads.open(readId, reader.read(first.selection, first.segments, stop.signal, first.fragmentMsMax), stop);
       }
       const frame = await reads.next(readId);
       return new Transferred(frame, frame ? [frame.buffer] : []);
@@ -286,7 +292,12 @@ export function connectReplicaReader(peer: RpcPeer<ReaderMethods>, newId: () => 
       }
     },
     heldPartitions: () => peer.call('heldPartitions', {}),
-    async *read(selection: ReadSelection, segments: readonly ReadSegment[], signal?: AbortSignal) {
+    async *read(
+      selection: ReadSelection,
+      segments: readonly ReadSegment[],
+      signal?: AbortSignal,
+      fragmentMsMax?: number,
+    ) {
       const readId = newId();
       const close = (): void => peer.notify('closeRead', { readId });
       // Closes at once. `finally` would wait for the current frame.
@@ -297,7 +308,7 @@ export function connectReplicaReader(peer: RpcPeer<ReaderMethods>, newId: () => 
           if (signal?.aborted) throw readCancelled();
           const frame = await peer.call('nextOfRead', {
             readId,
-            first: number === 0 ? { selection, segments } : undefined,
+            first: number === 0 ? { selection, segments, fragmentMsMax } : undefined,
           });
           // A closed read ends like a complete one, so this must throw.
           if (signal?.aborted) throw readCancelled();

@@ -69,7 +69,13 @@ export interface ReplicaReader {
   digestsOf(partitions: Uint32Array, startMs: number, endMs: number): Promise<Digest[]>;
   scan(extent: Extent): AsyncIterable<SamplesPayload>;
   heldPartitions(): Promise<Uint32Array>;
-  read(selection: ReadSelection, segments: readonly ReadSegment[], signal?: AbortSignal): AsyncIterable<Uint8Array>;
+  /** A fragment fails with READ_NOT_SHARED after `fragmentMsMax`. */
+  read(
+    selection: ReadSelection,
+    segments: readonly ReadSegment[],
+    signal?: AbortSignal,
+    fragmentMsMax?: number,
+  ): AsyncIterable<Uint8Array>;
 }
 
 /** The error of `ReplicaReader.read` after its signal. */

@@ -184,20 +184,16 @@ export class ClusterMember {
     this.joined = this.#join();
     this.active = this.joined.then(() => this.#activated.promise);
     this.active.catch(reportIfBug);
-    this.failed = Promise.race([
-      this.#watch('replica reader', opened.replica.died),
-      this.#watch('gossip', gossip.ended),
-      this.joined.then(() => new Promise<never>(() => {})),
-    ]);
+    this.failed = Promise.race([this.#watchGossip(), this.joined.then(() => new Promise<never>(() => {}))]);
     this.joined.catch(reportIfBug);
     this.failed.catch(reportIfBug);
   }
 
-  async #watch(name: string, ended: Promise<unknown>): Promise<never> {
-    const cause = await ended;
+  async #watchGossip(): Promise<never> {
+    const cause = await this.#gossip.ended;
     if (this.#isClosed) return new Promise(() => {});
     const reason = cause === undefined ? 'without a reason' : errorMessage(cause);
-    throw new TimbalaError('WORKER_DIED', `the ${name} has ended: ${reason}`, { cause });
+    throw new TimbalaError('WORKER_DIED', `the gossip has ended: ${reason}`, { cause });
   }
 
   /** What this node tells its peers about itself. */

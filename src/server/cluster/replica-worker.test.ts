@@ -1,21 +1,42 @@
-// When the replica worker is started and ended. Its work is a stand-in; test/engine/replica-threads.long.test.ts has the real one.
+// When the replica worker is started and ended, and which reads it gets. Its work is a stand-in;
+// test/engine/replica-threads.long.test.ts has the real one.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
-import { dayMs, minuteMs, RpcPeer } from '../../base/index.ts';
+import { dayMs, gib, minuteMs, RpcPeer, TimbalaError } from '../../base/index.ts';
+import { type ReaderMethods, type ReplicaReader, serveReplicaReader } from '../../distributed/index.ts';
 import type { Extent } from '../../model/index.ts';
 import { createInlineChannel, type Workers } from '../../ports/index.ts';
+import { TestLog } from '../../../test/fixtures/server/node.ts';
+import { planMemory } from '../memory-plan.ts';
+import { QueryBudget } from '../query/budget.ts';
 import type { ReadStorage } from './reading-worker.ts';
 import { ReplicaWorker } from './replica-worker.ts';
 
+const selection = { fromMs: 0, toMs: 9, wanted: Uint8Array.of() };
+/** The byte in the frames of each worker. */
+const [ofReplica, ofLent] = [1, 2];
+
 function stage() {
+  const loans = { openCount: 0, isCrowded: false };
+  const [here, lentEnd] = createInlineChannel();
+  const read: ReplicaReader['read'] = async function* () {
+    if (loans.isCrowded) throw new TimbalaError('STORE_BUSY', 'no memory');
+    yield Uint8Array.of(ofLent);
+  };
+  serveReplicaReader(lentEnd, { read } as ReplicaReader);
+  const peer = new RpcPeer<ReaderMethods>(here);
+  const lend = () => {
+    loans.openCount++;
+    return { peer, giveBack: () => loans.openCount-- };
+  };
   const running = new Set<(cause: unknown) => void>();
   const workers: Workers = {
     createChannel: createInlineChannel,
     spawn() {
       const [channel, there] = createInlineChannel();
       const handlers = { heldPartitions: () => [7], openScan: () => ({}), nextOfScan: () => ({}), closeScan: () => {} };
-      void new RpcPeer(there, handlers);
+      void new RpcPeer(there, { ...handlers, nextOfRead: () => Uint8Array.of(ofReplica), closeRead: () => {} });
       const { promise: ended, resolve: end } = Promise.withResolvers<unknown>();
       running.add(end);
       const terminate = async (): Promise<void> => {
@@ -27,12 +48,14 @@ function stage() {
   };
   const deaf = new RpcPeer(createInlineChannel()[0]);
   const clock = new SimClock(0);
-  const replica = new ReplicaWorker({ ingester: deaf, compactor: deaf, workers } as ReadStorage, clock);
-  return { replica, clock, running };
+  const log = new TestLog();
+  const queries = { budget: new QueryBudget(clock, planMemory(gib, 2, true).queryBudget), lend };
+  const replica = new ReplicaWorker({ ingester: deaf, compactor: deaf, workers } as ReadStorage, queries, clock, log);
+  return { replica, clock, running, log, loans };
 }
 
 test('a member that is alone runs the worker only while it reads', async () => {
-  const { replica, clock, running } = stage();
+  const { replica, clock, running, log } = stage();
   replica.setAlone(true);
   await clock.advance(minuteMs);
   assert.equal(running.size, 0);
@@ -44,11 +67,11 @@ test('a member that is alone runs the worker only while it reads', async () => {
   }
   await clock.advance(minuteMs);
   assert.equal(running.size, 0);
-  assert.equal(await Promise.race([replica.died, Promise.resolve('alive')]), 'alive');
+  assert.deepEqual(log.lines, []);
 });
 
-test('beside another member the worker starts at once and stays, and its death is reported', async () => {
-  const { replica, clock, running } = stage();
+test('beside another member the worker starts at once and stays, and is replaced if it dies', async () => {
+  const { replica, clock, running, log } = stage();
   replica.setAlone(true);
   await clock.advance(minuteMs);
   replica.setAlone(false);
@@ -57,5 +80,26 @@ test('beside another member the worker starts at once and stays, and its death i
   await clock.advance(dayMs);
   assert.equal(running.size, 1);
   for (const die of running) die('out of memory');
-  assert.equal(await replica.died, 'out of memory');
+  await clock.advance(1);
+  assert.equal(log.lines[0]?.event, 'replica-worker-died');
+  assert.deepEqual(await replica.reader.heldPartitions(), [7]);
+});
+
+test('a read borrows a worker only beside heavy work, and comes back if it gets no memory there', async () => {
+  const { replica, clock, loans } = stage();
+  const servedBy = async (): Promise<number | undefined> => {
+    for await (const [byte] of replica.reader.read(selection, [])) return byte;
+    return undefined;
+  };
+  for await (const _ of replica.reader.read(selection, [])) {
+    assert.equal(await servedBy(), ofReplica);
+    await clock.advance(100);
+    assert.equal(await servedBy(), ofLent);
+    loans.isCrowded = true;
+    assert.equal(await servedBy(), ofReplica);
+    loans.isCrowded = false;
+    break;
+  }
+  assert.equal(await servedBy(), ofReplica);
+  assert.equal(loans.openCount, 0);
 });

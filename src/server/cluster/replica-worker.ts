@@ -1,42 +1,106 @@
 // The main thread's client of the replica worker. A member that is alone needs the worker only at its start, and lets it end. Beside
-// other members it always runs, because their queries must not wait for a thread to start.
-import { type RpcPeer, secondMs } from '../../base/index.ts';
+// other members it always runs, because their queries must not wait for a thread to start. If it dies, the next call starts another.
+//
+// While the worker has heavy work, reads borrow idle query workers. A read never waits for one, and neither kind of worker waits for
+// another member while it serves a read. So members that read from each other can't deadlock.
+import { errorMessage, hasCode, type RpcPeer, secondMs } from '../../base/index.ts';
+import { defaultClusterTiming, type ReadSelection } from '../../cluster/index.ts';
 import { connectReplicaReader, type ReaderMethods, type ReplicaReader } from '../../distributed/index.ts';
-import type { Clock } from '../../ports/index.ts';
+import { defaultTenant, type ReadSegment } from '../../model/index.ts';
+import type { Clock, Log } from '../../ports/index.ts';
 import { OnDemandWorker, type StartedWorker } from '../on-demand-worker.ts';
+import type { QueryPool } from '../query/pool.ts';
 import { type ReadStorage, startReadingWorker } from './reading-worker.ts';
 
 /** The calls of a start follow each other within this time. */
 const idleMsMax = 5 * secondMs;
+/** Work that has lasted this long is heavy. Small reads are cheapest in one thread, which has their code and series at hand. */
+const heavyMs = 100;
+/** A fragment that is too slow must say so while the asking member still waits. That member then reads samples instead. */
+const fragmentMsMax = 0.9 * defaultClusterTiming.readDeadlineMs;
+
+/** What reads share with the node's own queries. */
+export type QueryResources = Pick<QueryPool, 'budget' | 'lend'>;
+
+type Frames = AsyncGenerator<Uint8Array>;
+type Read = (peer: RpcPeer<ReaderMethods>) => AsyncIterable<Uint8Array>;
 
 export class ReplicaWorker {
   readonly reader: ReplicaReader;
-  /** Resolves with the cause if the worker dies. */
-  readonly died: Promise<unknown>;
   readonly #worker: OnDemandWorker<ReaderMethods>;
+  readonly #queries: QueryResources;
+  readonly #clock: Clock;
+  /** The reads and digests that the worker has begun, the oldest first. Scans are left out, because they mostly wait for their receiver. */
+  readonly #running = new Set<{ readonly sinceMs: number }>();
+  #lastId = 0;
 
-  constructor(storage: ReadStorage, clock: Clock) {
-    const { promise: died, resolve: onDeath } = Promise.withResolvers<unknown>();
+  constructor(storage: ReadStorage, queries: QueryResources, clock: Clock, log: Log) {
+    const workers = queries.budget.sharedBy(storage.workers);
     const start = (): StartedWorker => {
-      const started = startReadingWorker('replica', storage);
+      const started = startReadingWorker('replica', { ...storage, workers });
       // Reads of other nodes often arrive together.
       started.worker.channel.gather?.();
       return started;
     };
-    const worker = new OnDemandWorker<ReaderMethods>({ name: 'replica worker', clock, idleMsMax, start, onDeath });
-    this.died = died;
-    this.#worker = worker;
-    let lastId = 0;
-    const readerOf = (peer: RpcPeer<ReaderMethods>): ReplicaReader => connectReplicaReader(peer, () => ++lastId);
+    const onDeath = (cause: unknown): void => log.error('replica-worker-died', { reason: errorMessage(cause) });
+    this.#worker = new OnDemandWorker({ name: 'replica worker', clock, idleMsMax, start, onDeath });
+    this.#queries = queries;
+    this.#clock = clock;
     this.reader = {
-      digests: (...all) => worker.use((peer) => readerOf(peer).digests(...all)),
-      digestsOf: (...all) => worker.use((peer) => readerOf(peer).digestsOf(...all)),
-      heldPartitions: () => worker.use((peer) => readerOf(peer).heldPartitions()),
-      scan: (...all) => worker.iterate((peer) => readerOf(peer).scan(...all)),
-      read: (...all) => worker.iterate((peer) => readerOf(peer).read(...all)),
+      digests: (...all) => this.#call((reader) => reader.digests(...all)),
+      digestsOf: (...all) => this.#call((reader) => reader.digestsOf(...all)),
+      heldPartitions: () => this.#call((reader) => reader.heldPartitions()),
+      scan: (...all) => this.#worker.iterate((peer) => this.#readerOf(peer).scan(...all)),
+      read: (selection, segments, signal) => this.#read(selection, segments, signal),
     };
     // It loads its code while the WAL is replayed.
     this.setAlone(false);
+  }
+
+  #readerOf(peer: RpcPeer<ReaderMethods>): ReplicaReader {
+    return connectReplicaReader(peer, () => ++this.#lastId);
+  }
+
+  /** Returns what to call at the end of the work. */
+  #noteWork(): () => void {
+    const work = { sinceMs: this.#clock.monotonicMs() };
+    this.#running.add(work);
+    return () => this.#running.delete(work);
+  }
+
+  #call<Result>(work: (reader: ReplicaReader) => Promise<Result>): Promise<Result> {
+    return this.#worker.use((peer) => work(this.#readerOf(peer))).finally(this.#noteWork());
+  }
+
+  /** A read takes nearly all its memory before its first frame. If others hold too much, it is repeated once. */
+  async *#read(selection: ReadSelection, segments: readonly ReadSegment[], signal: AbortSignal | undefined): Frames {
+    const startMs = this.#clock.monotonicMs();
+    const read: Read = (peer) =>
+      this.#readerOf(peer).read(selection, segments, signal, startMs + fragmentMsMax - this.#clock.monotonicMs());
+    const [oldest] = this.#running;
+    let frames = this.#framesOf(read, oldest !== undefined && startMs - oldest.sinceMs >= heavyMs);
+    try {
+      const first = await frames.next().catch((error: unknown) => {
+        if (!hasCode(error, 'STORE_BUSY')) throw error;
+        frames = this.#framesOf(read, false);
+        return this.#queries.budget.inUrgentTurn('read', defaultTenant, () => frames.next());
+      });
+      if (first.done) return;
+      yield first.value;
+      yield* frames;
+    } finally {
+      await frames.return(undefined);
+    }
+  }
+
+  async *#framesOf(read: Read, mayBorrow: boolean): Frames {
+    const lent = mayBorrow ? this.#queries.lend() : undefined;
+    const end = lent?.giveBack ?? this.#noteWork();
+    try {
+      yield* lent ? read(lent.peer) : this.#worker.iterate(read);
+    } finally {
+      end();
+    }
   }
 
   setAlone(isAlone: boolean): void {

@@ -15,7 +15,7 @@ import type { StoreIdentity } from '../../storage/index.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
 import type { StorageStart } from '../role.ts';
 import { PieceWorker } from './piece-worker.ts';
-import { ReplicaWorker } from './replica-worker.ts';
+import { type QueryResources, ReplicaWorker } from './replica-worker.ts';
 
 /** The threads of storage, and the main thread's ends of their channels for the protocols. */
 export interface StorageActors {
@@ -23,6 +23,7 @@ export interface StorageActors {
   readonly compactor: RpcPeer<CompactorHandlers>;
   readonly replicaIngester: Channel;
   readonly replicaCompactor: Channel;
+  readonly queries: QueryResources;
   /** While this node is busy with its own clients, it refuses hints and copies from other nodes. */
   readonly hasClientsWaiting: () => boolean;
 }
@@ -48,7 +49,7 @@ export async function openReplicaStore(
 ): Promise<OpenedStore> {
   const { ingester, compactor, replicaIngester, replicaCompactor, hasClientsWaiting } = actors;
   const storage = { ingester, compactor, start, workers };
-  const replica = new ReplicaWorker(storage, clock);
+  const replica = new ReplicaWorker(storage, actors.queries, clock, log);
   const pieces = new PieceWorker<PieceMethods>('pieces', storage, clock, log);
   const close = async (): Promise<void> => void (await Promise.all([replica.close(), pieces.close()]));
   const opened = Promise.withResolvers<ReplicaStore>();

@@ -31,6 +31,7 @@ export interface CollectedStatus {
   readonly queriesWaitingCount: number;
   readonly queryWorkerRespawnsCount: number;
   readonly queryPartsSharedCount: number;
+  readonly queryWorkerLoansCount: number;
   readonly writeQueueBytes: number;
 }
 
@@ -129,6 +130,11 @@ export class NodeMetrics {
         'timbala_query_parts_shared_total',
         'Shares of large range queries that another query worker evaluated.',
         collected.queryPartsSharedCount,
+      ),
+      single(
+        'timbala_query_worker_loans_total',
+        'Reads of other members that an idle query worker served.',
+        collected.queryWorkerLoansCount,
       ),
       single(
         'timbala_write_queue_bytes',

@@ -5,7 +5,7 @@ import { ApiError } from '../../api/index.ts';
 import { defaultTenant } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import { queriesWaitingMax, queryTimeoutMs } from '../bounds.ts';
-import { Places, type Waiting } from './places.ts';
+import { inPlace, Places, type Waiting } from './places.ts';
 
 interface WaitingClient extends Waiting {
   refuse(error: ApiError): void;
@@ -48,14 +48,8 @@ export class QueryGate {
   }
 
   /** Runs `work` in a place, for which it waits without a limit. */
-  async forRules<Result>(work: () => Promise<Result>, tenant: string, pace: RulePace): Promise<Result> {
-    const places = this.#ofRules[pace];
-    if (!places.take(tenant)) await new Promise<void>((admit) => places.wait({ tenant, admit }));
-    try {
-      return await work();
-    } finally {
-      places.free(tenant);
-    }
+  forRules<Result>(work: () => Promise<Result>, tenant: string, pace: RulePace): Promise<Result> {
+    return inPlace(this.#ofRules[pace], tenant, work);
   }
 
   #wait(cancelled: Promise<void>, tenant: string): Promise<void> {

@@ -75,3 +75,13 @@ export class Places<Waiter extends Waiting = Waiting> {
     this.takenCount += change;
   }
 }
+
+/** Runs `work` in a place, for which it waits without a limit. */
+export async function inPlace<Result>(places: Places, tenant: string, work: () => Promise<Result>): Promise<Result> {
+  if (!places.take(tenant)) await new Promise<void>((admit) => places.wait({ tenant, admit }));
+  try {
+    return await work();
+  } finally {
+    places.free(tenant);
+  }
+}

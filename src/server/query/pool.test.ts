@@ -1,7 +1,8 @@
 // The pool with scripted workers: queries that are many, slow or cancelled, and workers that die.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { dayMs, gib, type Handlers, minuteMs, RpcPeer } from '../../base/index.ts';
+import { dayMs, gib, type Handlers, minuteMs, RpcPeer, TimbalaError } from '../../base/index.ts';
+import type { ClusterReads } from '../../distributed/index.ts';
 import { SimClock } from '../../../sim/clock.ts';
 import {
   type Channel,
@@ -25,7 +26,7 @@ const chunk = (text: string): Uint8Array<ArrayBuffer> => utf8.encode(text);
 
 /** A query worker whose calls wait until the test answers them. */
 class ScriptedWorker {
-  readonly calls: { readonly call: QueryCall; answer(head: Partial<AnswerHead>): void }[] = [];
+  readonly calls: { readonly call: QueryCall; answer(head: Partial<AnswerHead>): void; crowd(): void }[] = [];
   readonly chunks: string[] = [];
   readonly dropped: number[] = [];
   rulesCount = 0;
@@ -49,15 +50,17 @@ class ScriptedWorker {
     void new RpcPeer(workerEnd, {
       opened: () => this.whenOpened,
       answer: (call: QueryCall) =>
-        new Promise<AnswerHead>((answered) => {
+        new Promise<AnswerHead | 'crowded'>((answered) => {
           const base = { status: 200, headers: {}, chunk: chunk('first'), isLast: true, errorText: undefined };
-          this.calls.push({ call, answer: (head) => answered({ ...base, ...head }) });
+          this.calls.push({ call, answer: (head) => answered({ ...base, ...head }), crowd: () => answered('crowded') });
         }),
       next: () => {
         const text = this.chunks.shift() ?? '';
         return { chunk: chunk(text), isLast: this.chunks.length === 0 };
       },
       evaluate: ({ queries: [query], patienceMs }: TypedCall) => {
+        if (query?.text === 'large' && this.rulesCount++ === 0)
+          throw new TimbalaError('RULES_UNAVAILABLE', 'no memory');
         if (query?.text !== 'heavy') return [{ error: String(++this.rulesCount) }];
         return patienceMs === undefined ? new Promise(() => this.heavyCount++) : ['slow'];
       },
@@ -86,7 +89,10 @@ function deafPeer<Remote extends Handlers>(): RpcPeer<Remote> {
   return new RpcPeer<Remote>({ post() {}, onMessage() {} });
 }
 
-function newPool(memory = planMemory(16 * gib, 2)): {
+function newPool(
+  memory = planMemory(16 * gib, 2),
+  clusterReads?: ClusterReads,
+): {
   pool: QueryPool;
   workers: ScriptedWorkers;
   log: TestLog;
@@ -97,6 +103,7 @@ function newPool(memory = planMemory(16 * gib, 2)): {
   const log = new TestLog();
   const modules = loadTestModules();
   const pool = new QueryPool({
+    clusterReads,
     ruleReports: async () => ({ reports: [], warnings: [] }),
     workers,
     log,
@@ -323,6 +330,53 @@ test('if the first worker stays busy, a second one starts and gets the next quer
   );
   for (const worker of workers.all) for (const { answer } of worker.calls) answer({});
   await Promise.all(answers);
+});
+
+test('a query that gets too little memory in a further worker begins again in the first', async () => {
+  const { pool, workers, clock } = newPool(planMemory(4 * gib, 16));
+  for (const _ of [1, 2]) void pool.answer(request(), 'query');
+  await settle();
+  await clock.advance(longMs);
+  const answer = pool.answer(request(), 'query');
+  await settle();
+  workers.all[1]?.calls[0]?.crowd();
+  await settle();
+  assert.deepEqual(
+    workers.all.map(({ calls }) => calls.map(({ call }) => call.allowance)),
+    [['all', 'all', 'turn'], ['share']],
+  );
+  workers.all[0]?.calls[2]?.answer({});
+  assert.equal((await answer).status, 200);
+  assert.equal(pool.activeCount, 2);
+});
+
+test('a rule that gets too little memory is repeated', async () => {
+  assert.equal((await newPool().pool.evaluate([{ text: 'large', timeMs: 0 }])).length, 1);
+});
+
+test('only a further worker that is idle is lent, and it gets no query and does not end meanwhile', async () => {
+  const { pool, workers, clock } = newPool(planMemory(4 * gib, 2, true), {} as ClusterReads);
+  const ask = async (): Promise<number[]> => {
+    void pool.answer(request(), 'query');
+    await settle();
+    return workers.all.map(({ calls }) => calls.length);
+  };
+  await settle();
+  assert.equal(pool.lend(), undefined);
+  await settle();
+  const lent = pool.lend() ?? assert.fail('the first attempt has started no worker');
+  assert.equal(pool.lend(), undefined);
+  await clock.advance(6 * minuteMs);
+  assert.deepEqual(
+    [await ask(), await ask()],
+    [
+      [1, 0],
+      [2, 0],
+    ],
+  );
+  lent.giveBack();
+  assert.deepEqual(await ask(), [2, 1]);
+  assert.equal(pool.lend(), undefined);
 });
 
 test('a further worker ends after five minutes with only short queries, and the first one stays', async () => {

@@ -2,9 +2,12 @@
 // that disconnects cancels its query. If a worker dies, only its own queries fail, and a new worker replaces it.
 // Each worker has its own heap, compiled code and caches. So a further one starts only if a query would wait noticeably, and ends after
 // five minutes in which none would have. The oldest stays.
+// A further worker that is idle can be lent to a read of another member, and gets no queries meanwhile.
 import { type ApiCall, ApiError, errorAnswer, readParameterTexts, tenantsOf, toApiError } from '../../api/index.ts';
 import {
+  assert,
   errorMessage,
+  hasCode,
   mib,
   minuteMs,
   reportIfBug,
@@ -13,7 +16,7 @@ import {
   type Span,
   type Transferred,
 } from '../../base/index.ts';
-import { type ClusterReads, ReadService } from '../../distributed/index.ts';
+import { type ClusterReads, type ReaderMethods, ReadService } from '../../distributed/index.ts';
 import { defaultTenant, tenantsText } from '../../model/index.ts';
 import {
   type Clock,
@@ -27,6 +30,7 @@ import {
 import { chooseEncoding } from './answer-encoder.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
 import { queryStuckMs, queryTimeoutMs } from '../bounds.ts';
+import { QueryBudget } from './budget.ts';
 import { QueryGate, type RulePace } from './gate.ts';
 import { QueryProgress } from './progress.ts';
 import type { AnswerChunk, QueryCall, QueryHandlers, QueryListener, StepsCall, StepsMessage } from './protocol.ts';
@@ -40,6 +44,9 @@ interface QueryWorker {
   readonly id: number;
   readonly handle: WorkerHandle;
   readonly peer: RpcPeer<QueryHandlers>;
+  /** Serves reads of other members. Undefined on a single node. */
+  readonly replicaPeer: RpcPeer<ReaderMethods> | undefined;
+  isLent: boolean;
   /** Cancels this worker's reads from the cluster. */
   readonly endReads: () => void;
   /** True when the worker serves calls. */
@@ -73,6 +80,11 @@ export interface QueryPoolOptions {
   readonly clusterReads?: ClusterReads | undefined;
 }
 
+interface LentWorker {
+  readonly peer: RpcPeer<ReaderMethods>;
+  readonly giveBack: () => void;
+}
+
 type LoggedCall = Pick<QueryCall, 'id' | 'endpoint' | 'parameterTexts'>;
 
 // Delay before a worker is replaced: a worker that dies at once would probably die again.
@@ -87,6 +99,7 @@ const queriesBytesForSlowRulesMin = 512 * mib;
 
 export class QueryPool {
   readonly watched: WatchedQueries;
+  readonly budget: QueryBudget;
   readonly #options: QueryPoolOptions;
   readonly #gate: QueryGate;
   readonly #slowRules: SlowRules;
@@ -102,10 +115,13 @@ export class QueryPool {
   federatedLabels: readonly string[] = [];
   /** Parts of range queries that another worker has evaluated. */
   partsSharedCount = 0;
+  /** Reads of other members that a worker was lent to. */
+  loansCount = 0;
 
   constructor(options: QueryPoolOptions) {
     this.#options = options;
     this.watched = new WatchedQueries(options.clock, options.log);
+    this.budget = new QueryBudget(options.clock, options.start.memory.queryBudget);
     this.#gate = new QueryGate(options.clock, options.start.memory.queriesActiveMax);
     this.#slowRules = new SlowRules(options.clock);
     this.#reads = options.clusterReads && new ReadService(options.clusterReads);
@@ -117,7 +133,7 @@ export class QueryPool {
   }
 
   get activeCount(): number {
-    return this.#gate.activeCount;
+    return this.#gate.activeCount + this.budget.turns.activeCount;
   }
 
   /** Number of calls since the start. */
@@ -126,7 +142,7 @@ export class QueryPool {
   }
 
   get waitingCount(): number {
-    return this.#gate.waitingCount;
+    return this.#gate.waitingCount + this.budget.turns.waitingCount;
   }
 
   #spawn(forRules?: RulePace): QueryWorker {
@@ -137,9 +153,14 @@ export class QueryPool {
     const [compactorEnd, readerOfCompactor] = workers.createChannel();
     ingester.notify('connectReader', { readerId: id, channel: ingesterEnd }, [ingesterEnd]);
     compactor.notify('connectReader', { readerId: id, channel: compactorEnd }, [compactorEnd]);
-    const [mainEnd, workerEnd] = this.#reads ? workers.createChannel() : [];
-    const channels = { ingester: readerOfIngester, compactor: readerOfCompactor };
-    const handle = workers.spawn('query', start, workerEnd ? { ...channels, cluster: workerEnd } : channels);
+    const [mainEnd, cluster] = this.#reads ? workers.createChannel() : [];
+    const [replicaEnd, replica] = this.#reads ? workers.createChannel() : [];
+    const channels = {
+      ingester: readerOfIngester,
+      compactor: readerOfCompactor,
+      ...(cluster && replica && { cluster, replica }),
+    };
+    const handle = this.budget.sharedBy(workers).spawn('query', start, channels);
     const listener = {
       countIdle: () => this.#idleBeside(worker).length,
       evaluateSteps: (call: StepsCall) => this.#evaluateSteps(worker, call),
@@ -152,6 +173,8 @@ export class QueryPool {
       id,
       handle,
       peer,
+      replicaPeer: replicaEnd && new RpcPeer(replicaEnd),
+      isLent: false,
       endReads,
       isOpen: false,
       spawnedMs: this.#neededMs,
@@ -182,7 +205,7 @@ export class QueryPool {
     const [oldest] = this.#forClients;
     if (worker === oldest || !this.#workers.has(worker)) return;
     const leftMs = this.#neededMs + unneededMsMax - clock.monotonicMs();
-    if (leftMs > 0 || worker.activeCount + worker.answersCount > 0)
+    if (leftMs > 0 || worker.isLent || worker.activeCount + worker.answersCount > 0)
       return void clock.setTimer(Math.max(leftMs, secondMs), () => this.#endWhenIdle(worker));
     this.#workers.delete(worker);
     void worker.handle.terminate();
@@ -193,11 +216,12 @@ export class QueryPool {
     worker.death ??= reason;
     const wasIdle = !this.#workers.delete(worker);
     worker.endReads();
-    worker.peer.close(
-      worker.death === undefined
-        ? 'this node is stopping; try another node, or try again later'
-        : `the query worker has ended: ${errorMessage(worker.death)}`,
-    );
+    for (const peer of [worker.peer, worker.replicaPeer])
+      peer?.close(
+        worker.death === undefined
+          ? 'this node is stopping; try another node, or try again later'
+          : `the query worker has ended: ${errorMessage(worker.death)}`,
+      );
     if (this.#isClosed) return;
     ingester.notify('disconnectReader', { readerId: worker.id });
     compactor.notify('disconnectReader', { readerId: worker.id });
@@ -258,20 +282,32 @@ export class QueryPool {
       // Answers of remote read are compressed already.
       encoding: endpoint === 'remote_read' ? 'identity' : chooseEncoding(request.header('accept-encoding')),
       receivedMs,
-      queuedMs: this.#options.clock.monotonicMs() - arrivedMs,
       progress: progress.memory,
     };
+    const run = async (hasTurn: boolean): Promise<HttpAnswer | 'crowded'> => {
+      const { shareBytesMax, queryBytesMax } = this.#options.start.memory.queryBudget;
+      const [oldest] = this.#forClients;
+      const worker = hasTurn && oldest && shareBytesMax < queryBytesMax ? oldest : this.#leastBusy();
+      const usual = worker === oldest ? 'all' : 'share';
+      const queuedMs = this.#options.clock.monotonicMs() - arrivedMs;
+      return this.#run(worker, { ...call, queuedMs, allowance: hasTurn ? 'turn' : usual }, request.span);
+    };
     // The answer is complete before its first byte is sent, so a slow client does not keep the place of another query.
-    return this.#run(call, request.span).finally(leave);
+    const first = await run(false).finally(leave);
+    if (first !== 'crowded') return first;
+    progress.reset();
+    const second = await this.budget.inTurn(tenantsText(tenants), whenCancelled, () => run(true));
+    assert(second !== 'crowded', 'a query is answered in its turn');
+    return second;
   }
 
-  async #run(call: QueryCall, span: Span | undefined): Promise<HttpAnswer> {
-    const worker = this.#leastBusy();
+  async #run(worker: QueryWorker, call: QueryCall, span: Span | undefined): Promise<HttpAnswer | 'crowded'> {
     const traceId = span?.traceId ?? '';
     const evaluation = span?.begin('evaluate', { worker: worker.id });
     this.#reads?.trace(call.id, evaluation);
     try {
       const head = await this.#occupy(worker, call, traceId, worker.peer.call('answer', call));
+      if (head === 'crowded') return head;
       if (head.errorText !== undefined) {
         const { id, endpoint } = call;
         const { status, errorText } = head;
@@ -289,9 +325,15 @@ export class QueryPool {
   /** Evaluates queries of rules: at least the first. Throws if the node can't do that now. */
   async evaluate(all: readonly TypedQuery[], tenant = defaultTenant): Promise<TypedResult[]> {
     const { pace, queries } = this.#slowRules.firstOf(tenant, all);
+    const attempt = (): Promise<(TypedResult | 'slow')[]> =>
+      this.#gate.forRules(() => this.#evaluate(queries, tenant, pace), tenant, pace);
     let answers: (TypedResult | 'slow')[];
     try {
-      answers = await this.#gate.forRules(() => this.#evaluate(queries, tenant, pace), tenant, pace);
+      answers = await attempt().catch((error: unknown) => {
+        if (!hasCode(error, 'RULES_UNAVAILABLE')) throw error;
+        // Other queries hold the memory that a rule needs beyond the reserve.
+        return this.budget.inUrgentTurn(pace, tenant, attempt);
+      });
     } catch (error) {
       // One of them has taken all memory of its worker, or was stuck.
       if (!(error instanceof ApiError) || error.type === 'unavailable') throw error;
@@ -357,20 +399,33 @@ export class QueryPool {
   #bestForRules(pace: RulePace): QueryWorker {
     const usual = this.#leastBusy();
     const own = this.#ofRules(pace);
-    const hasOthers = usual.activeCount > usual.rulesCounts[pace];
+    // Between two large queries that take turns, their worker only looks idle.
+    const hasOthers = usual.activeCount > usual.rulesCounts[pace] || this.budget.turns.waitingCount > 0;
     if (own) return hasOthers || own.activeCount <= usual.activeCount ? own : usual;
-    const { queryWorkersMax, queryMemoryBytesMax } = this.#options.start.memory;
-    const hasRoom = pace === 'quick' || queryWorkersMax * queryMemoryBytesMax >= queriesBytesForSlowRulesMin;
+    const { bytesMax } = this.#options.start.memory.queryBudget;
+    const hasRoom = pace === 'quick' || bytesMax >= queriesBytesForSlowRulesMin;
     return hasOthers && hasRoom && !this.#isClosed ? this.#spawn(pace) : usual;
   }
 
   /** Idle workers that could help. If there are none, this starts another worker for later calls. */
   #idleBeside(worker: QueryWorker): QueryWorker[] {
     this.#neededMs = this.#options.clock.monotonicMs();
-    if (this.#gate.waitingCount > 0) return [];
-    const idle = this.#forClients.filter((each) => each !== worker && each.isOpen && each.activeCount === 0);
+    if (this.waitingCount > 0) return [];
+    const idle = this.#forClients.filter(
+      (each) => each !== worker && each.isOpen && !each.isLent && each.activeCount === 0,
+    );
     if (idle.length === 0) this.#spawnIfRoom();
     return idle;
+  }
+
+  /** An idle worker for one read of another member, if there is one. The oldest always stays with this node's queries. */
+  lend(): LentWorker | undefined {
+    const [oldest] = this.#forClients;
+    const worker = oldest && this.#idleBeside(oldest).find(({ answersCount }) => answersCount === 0);
+    if (!worker?.replicaPeer) return undefined;
+    worker.isLent = true;
+    this.loansCount++;
+    return { peer: worker.replicaPeer, giveBack: () => (worker.isLent = false) };
   }
 
   async #evaluateSteps(worker: QueryWorker, call: StepsCall): Promise<Transferred<StepsMessage> | undefined> {
@@ -445,6 +500,8 @@ export class QueryPool {
   #leastBusy(): QueryWorker {
     let chosen: QueryWorker | undefined;
     for (const worker of this.#forClients) {
+      // The oldest is lent only if an older one has died meanwhile.
+      if (chosen && worker.isLent) continue;
       const isBetter = chosen?.isOpen === worker.isOpen ? worker.activeCount < chosen.activeCount : worker.isOpen;
       if (chosen === undefined || isBetter) chosen = worker;
     }

@@ -30,6 +30,11 @@ export class QueryProgress {
     Atomics.store(this.#figures, startIndex, BigInt(Math.floor(nowMs)));
   }
 
+  /** The query waits for memory, and will then begin again. */
+  reset(): void {
+    for (const index of [startIndex, samplesIndex]) Atomics.store(this.#figures, index, 0n);
+  }
+
   /** Undefined if the evaluation has not begun. */
   get startMs(): number | undefined {
     return Number(Atomics.load(this.#figures, startIndex)) || undefined;

@@ -8,6 +8,12 @@ import type { MetadataPage } from '../../storage/index.ts';
 import type { ContentEncoding } from './answer-encoder.ts';
 import type { TypedQuery, TypedResult } from './typed-query.ts';
 
+/**
+ * How much of the free memory a query may take. `share`: `shareBytesMax` of the plan. `all`: what no waiting query has claimed.
+ * `turn`: it has waited, and the claim is its own.
+ */
+export type Allowance = 'share' | 'all' | 'turn';
+
 export interface QueryCall {
   readonly id: number;
   readonly endpoint: QueryEndpoint;
@@ -22,6 +28,7 @@ export interface QueryCall {
   readonly encoding: ContentEncoding;
   readonly receivedMs: number;
   readonly queuedMs: number;
+  readonly allowance: Allowance;
   /** Memory of a QueryProgress. */
   readonly progress: SharedArrayBuffer;
 }
@@ -76,7 +83,8 @@ export type QueryHandlers = {
    * merge.
    */
   readonly opened: () => void;
-  readonly answer: (call: QueryCall) => Promise<AnswerHead>;
+  /** `crowded`: the query has got too little memory, holds none any more, and should be repeated in its turn. */
+  readonly answer: (call: QueryCall) => Promise<AnswerHead | 'crowded'>;
   readonly next: (argument: { readonly id: number }) => AnswerChunk;
   readonly drop: (argument: { readonly id: number }) => void;
   readonly evaluateSteps: (call: StepsCall) => Promise<StepsMessage>;
@@ -95,4 +103,17 @@ export type QueryListener = {
     readonly tenants: Tenants;
   }) => Promise<MetadataPage['entries']>;
   readonly ruleReports: () => Promise<GatheredReports>;
+};
+
+/** Notices to each worker that uses the memory of queries. */
+export type BudgetHandlers = {
+  /** The worker collects its garbage if it has much. */
+  readonly collect: () => void;
+  /** A query waits, so the worker frees what it can. */
+  readonly makeRoom: () => void;
+};
+
+/** Notices of these workers to the main thread. */
+export type BudgetListener = {
+  readonly runsShort: () => void;
 };

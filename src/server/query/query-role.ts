@@ -1,11 +1,11 @@
 // The query worker: parses and evaluates queries and formats their answers. It has one storage reader and one engine;
-// in a cluster, it also reads from other nodes. Answers wait here as generators until the main thread pulls their next
-// chunk.
+// in a cluster, it also reads from other nodes, and for them while it is lent. Answers wait here as generators until
+// the main thread pulls their next chunk.
 import { answerCall, type ApiCall, evaluateSteps, Parameters, type QueryContext } from '../../api/index.ts';
-import { discardIfLarge, minuteMs, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
-import type { ClusterReadHandlers } from '../../distributed/index.ts';
-import { ClusterSession, type ClusterSessionOptions, ReadIds } from '../../distributed/read/index.ts';
-import type { Channel, Clock } from '../../ports/index.ts';
+import { discardIfLarge, hasCode, minuteMs, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
+import { type ClusterReadHandlers, serveReplicaReader } from '../../distributed/index.ts';
+import { ClusterSession, type ClusterSessionOptions, readerForReplica, ReadIds } from '../../distributed/read/index.ts';
+import type { Clock } from '../../ports/index.ts';
 import {
   KnownSelectors,
   type Others,
@@ -20,7 +20,7 @@ import * as parse from '../../promql/parse/index.ts';
 import type { Reader } from '../../storage/index.ts';
 import { HistogramsKernel, TextKernel } from '../../wasm/index.ts';
 import { AnswerEncoder } from './answer-encoder.ts';
-import { queryBytesMax, queryTimeoutMs } from '../bounds.ts';
+import { queryTimeoutMs } from '../bounds.ts';
 import { QueryMemory, SharedQueryControl } from './memory.ts';
 import { QueryProgress } from './progress.ts';
 import {
@@ -47,6 +47,10 @@ class RunningAnswer {
   #next: IteratorResult<Uint8Array<ArrayBuffer>>;
   /** When the client last took a chunk. */
   pulledMs = 0;
+  /** When this worker first saw, after that, that a query waits for memory. */
+  awaitedMs: number | undefined;
+  /** From then on, it gives way to a query that waits, even if its client reads. */
+  overdueMs = Infinity;
 
   /** `release` is called once, when the answer has been sent or discarded. */
   constructor(
@@ -91,6 +95,10 @@ class RunningAnswer {
 
 /** If a client takes no chunk for this long, its answer may be discarded to free memory for other queries. */
 const readerPatienceMs = secondMs / 2;
+/** The same while a query waits. It counts from the start of the wait, because a busy worker has not seen the latest pulls. */
+const awaitedPatienceMs = 2 * secondMs;
+/** A large answer that has been on its way for this long also gives way to a query that waits. */
+const largeAnswerMs = 30 * secondMs;
 /** After damage was found, queries read from other nodes for this long, if those can answer. */
 const suspicionMs = minuteMs;
 
@@ -127,8 +135,12 @@ class QueryRole {
     evaluate: (call: TypedCall) => this.#typedCalls.evaluate(call),
   } satisfies Record<keyof QueryHandlers, unknown>;
 
-  /** Serves `main` from now on. `cluster`: reads from the whole cluster; undefined on a single node. */
-  constructor(main: Channel, reader: Reader, clock: Clock, start: StorageStart, cluster: Channel | undefined) {
+  /** Serves the main thread from now on. */
+  constructor(role: RoleContext, reader: Reader) {
+    const start = role.start as StorageStart;
+    const { clock } = role.ports;
+    // Both are undefined on a single node.
+    const { cluster, replica } = role.channels;
     this.#mayShare = start.memory.queryWorkersMax > 1;
     const growthKernel = new HistogramsKernel(start.modules.histograms);
     this.#engine = new PromqlEngine({ subqueryStepMs: start.evaluationIntervalMs, growthKernel });
@@ -137,7 +149,8 @@ class QueryRole {
       clock,
       engine: this.#engine,
       rulesBytesMax: start.memory.rulesBytesMax,
-      control: (call) => this.#control(call, undefined, clock.monotonicMs(), undefined, call.patienceMs),
+      control: (call) =>
+        this.#control({ ...call, allowance: 'all' }, undefined, clock.monotonicMs(), undefined, call.patienceMs),
       openSession: (call) =>
         call.queries.every(({ isOfOwnCopy }) => isOfOwnCopy) ? reader.openQuerySession() : this.#openSession(call),
       view: (session, call) => this.#view(session, call),
@@ -150,8 +163,13 @@ class QueryRole {
       growthKernel,
     };
     this.#clock = clock;
-    this.#memory = new QueryMemory(start.memory.queryMemoryBytesMax, () => this.#giveUpUnread());
-    this.#main = new RpcPeer(main, this.#handlers);
+    this.#memory = new QueryMemory(role, (isAwaited) => this.#giveUpUnread(isAwaited));
+    if (replica)
+      serveReplicaReader(
+        replica,
+        readerForReplica(reader, clock, growthKernel, () => this.#memory.forAnswer('share')),
+      );
+    this.#main = new RpcPeer(role.channel, this.#handlers);
   }
 
   /**
@@ -159,7 +177,7 @@ class QueryRole {
    * time `startMs`. It is cancelled when it has had the worker to itself for `patienceMs`. Rules have no `progress`.
    */
   #control(
-    call: Pick<QueryCall, 'queuedMs'>,
+    call: Pick<QueryCall, 'queuedMs' | 'allowance'>,
     progress: QueryProgress | undefined,
     startMs: number,
     timeoutMs: number | undefined,
@@ -179,8 +197,8 @@ class QueryRole {
     };
     const remainingMs = (): number => Math.max(0, deadlineMs - this.#clock.monotonicMs());
     const countRead = (samplesCount: number): void => progress?.countRead(samplesCount);
-    const bytesMax = Math.min(queryBytesMax, this.#memory.bytesMax);
-    return new SharedQueryControl({ state, remainingMs, countRead, bytesMax }, this.#memory);
+    const use = progress ? 'client' : 'rule';
+    return new SharedQueryControl({ state, remainingMs, countRead, use, allowance: call.allowance }, this.#memory);
   }
 
   /**
@@ -189,10 +207,12 @@ class QueryRole {
    */
   #take(call: QueryCall): {
     readonly apiCall: ApiCall;
+    readonly controls: readonly SharedQueryControl[];
     readonly release: () => void;
     readonly hold: (held: Held) => void;
   } {
     const allHeld: Held[] = [];
+    const controls: SharedQueryControl[] = [];
     const startMs = this.#clock.monotonicMs();
     const progress = new QueryProgress(call.progress);
     const apiCall: ApiCall = {
@@ -207,21 +227,29 @@ class QueryRole {
       control: (timeoutMs) => {
         const control = this.#control(call, progress, startMs, timeoutMs);
         allHeld.push(control);
+        controls.push(control);
         return control;
       },
     };
     const release = (): void => {
       for (const held of allHeld.splice(0)) held.release();
     };
-    return { apiCall, release, hold: (held) => allHeld.push(held) };
+    return { apiCall, controls, release, hold: (held) => allHeld.push(held) };
   }
 
-  async #answer(call: QueryCall): Promise<Transferred<AnswerHead>> {
+  async #answer(call: QueryCall): Promise<Transferred<AnswerHead> | 'crowded'> {
     new QueryProgress(call.progress).start(this.#clock.nowMs());
-    const { apiCall, release, hold } = this.#take(call);
+    const { apiCall, controls, release, hold } = this.#take(call);
+    const isCrowded = (): boolean => call.allowance !== 'turn' && controls.some(({ wasCrowded }) => wasCrowded);
     try {
       const { status, chunks, headers: ownHeaders, error } = await this.#evaluate(apiCall, call, release, hold);
+      if (error?.type === 'execution' && isCrowded()) {
+        release();
+        return 'crowded';
+      }
       const answer = new RunningAnswer(chunks, call, this.#sampleText, release);
+      if (controls.some(({ heldBytes }) => heldBytes > this.#memory.plan.forSmallBytes))
+        answer.overdueMs = this.#clock.monotonicMs() + largeAnswerMs;
       const { first } = answer;
       if (!first.isLast) this.#keep(call.id, answer);
       const { encoding } = answer.encoder;
@@ -230,6 +258,7 @@ class QueryRole {
       return new Transferred({ status, headers, ...first, errorText }, [first.chunk.buffer]);
     } catch (error) {
       release();
+      if (hasCode(error, 'QUERY_TOO_MUCH_MEMORY') && isCrowded()) return 'crowded';
       throw error;
     }
   }
@@ -247,7 +276,8 @@ class QueryRole {
       // The session reads one fixed state of the storage. It can close before the answer is sent, because the result
       // has its own memory.
       const session = this.#openSession(call);
-      const others = this.#mayShare ? this.#othersFor(call, session) : undefined;
+      // Other workers would take the memory that the query has waited for.
+      const others = this.#mayShare && call.allowance !== 'turn' ? this.#othersFor(call, session) : undefined;
       let isHeld = false;
       try {
         const answer = await answerCall({ ...this.#context(session, call), others }, apiCall);
@@ -322,7 +352,7 @@ class QueryRole {
         session instanceof ClusterSession && !session.isMostlyOwn ? 0 : this.#main.call('countIdle', undefined),
       evaluateSteps: async (steps) => {
         const queuedMs = call.queuedMs + this.#clock.monotonicMs() - startMs;
-        const message = await this.#main.call('evaluateSteps', { ...call, queuedMs, steps });
+        const message = await this.#main.call('evaluateSteps', { ...call, queuedMs, steps, allowance: 'share' });
         return message && unpackSteps(message);
       },
     };
@@ -367,15 +397,22 @@ class QueryRole {
   /** Keeps the map in order of the last pull. */
   #keep(id: number, answer: RunningAnswer): void {
     answer.pulledMs = this.#clock.monotonicMs();
+    answer.awaitedMs = undefined;
     this.#running.set(id, answer);
   }
 
-  /** Discards the answer whose client has taken nothing for the longest time. */
-  #giveUpUnread(): boolean {
-    const [oldest] = this.#running;
-    if (!oldest || this.#clock.monotonicMs() - oldest[1].pulledMs < readerPatienceMs) return false;
-    this.#drop(oldest[0]);
-    return true;
+  /** Discards one answer whose client is too slow: the one that has not been pulled for the longest time. */
+  #giveUpUnread(isAwaited: boolean): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    for (const [id, answer] of this.#running) {
+      const dueMs = isAwaited
+        ? Math.min((answer.awaitedMs ??= nowMs) + awaitedPatienceMs, answer.overdueMs)
+        : answer.pulledMs + readerPatienceMs;
+      if (nowMs < dueMs) continue;
+      this.#drop(id);
+      return true;
+    }
+    return false;
   }
 
   #drop(id: number): void {
@@ -388,5 +425,5 @@ export async function startQueryRole(role: RoleContext): Promise<void> {
   role.ports.lowerThreadPriority(5);
   const start = role.start as StorageStart;
   const reader = await openRoleReader(role, start.memory.queryCacheBytesMax);
-  void new QueryRole(role.channel, reader, role.ports.clock, start, role.channels['cluster']);
+  void new QueryRole(role, reader);
 }

@@ -3,14 +3,7 @@
 import type { NodeStatusPage, OptionStatus } from '../../api/index.ts';
 import { withoutPassword } from '../../base/index.ts';
 import type { IngesterStatus } from '../../storage/index.ts';
-import {
-  formsBytesMax,
-  queriesWaitingMax,
-  queryBytesMax,
-  queryTimeoutMs,
-  writeBodyBytesMax,
-  writeQueueBytesMax,
-} from '../bounds.ts';
+import { formsBytesMax, queriesWaitingMax, queryTimeoutMs, writeBodyBytesMax, writeQueueBytesMax } from '../bounds.ts';
 import type { MemoryPlan } from '../memory-plan.ts';
 import { environmentName, type OptionName, optionNames, options } from '../options.ts';
 
@@ -37,8 +30,9 @@ export function nodeStatusPage(sources: NodeStatusSources): NodeStatusPage {
       queriesActive: plan.queriesActiveMax,
       queriesWaiting: queriesWaitingMax,
       queryMs: queryTimeoutMs,
-      queryBytes: Math.min(queryBytesMax, plan.queryMemoryBytesMax),
-      queryWorkerBytes: plan.queryMemoryBytesMax,
+      queryBytes: plan.queryBudget.queryBytesMax,
+      queriesBytes: plan.queryBudget.bytesMax,
+      queryWorkerBytes: Math.min(plan.queryBudget.threadBytesMax, plan.queryBudget.bytesMax),
       queryWorkers: plan.queryWorkersMax,
       writeBytes: writeBodyBytesMax,
       writeDecodedBytes: plan.requestBytesMax,

@@ -117,6 +117,7 @@ export class NodeReporter {
       queriesWaitingCount: queries.waitingCount,
       queryWorkerRespawnsCount: queries.respawnsCount,
       queryPartsSharedCount: queries.partsSharedCount,
+      queryWorkerLoansCount: queries.loansCount,
       writeQueueBytes: writeRoom.heldBytes,
     };
     this.vitals.note(collected, queries.callsCount, clock.monotonicMs());

@@ -200,11 +200,8 @@ function Capacity({ status: { limits } }: { readonly status: NodeStatusPage }) {
     ['Waiting queries', limits.queriesWaiting.toLocaleString('en'), 'refused (503)'],
     ['Query duration', roughSpan(limits.queryMs), 'aborted (503)'],
     ['Memory per query', bytes(limits.queryBytes), 'aborted (422)'],
-    [
-      `Memory per query worker (workers: ${limits.queryWorkers})`,
-      bytes(limits.queryWorkerBytes),
-      'the query that needs more is aborted (422)',
-    ],
+    [`Memory per query worker (workers: ${limits.queryWorkers})`, bytes(limits.queryWorkerBytes), 'queued'],
+    ['Memory of all queries', bytes(limits.queriesBytes), 'queued'],
     ['Write request, compressed', bytes(limits.writeBytes), 'refused (413)'],
     ['Write request, decompressed', bytes(limits.writeDecodedBytes), 'refused (413)'],
     ['Running writes', bytes(limits.writesBytes), 'refused (503), and the sender retries'],
