@@ -1,6 +1,7 @@
 // Some simulated clusters under faults, and all cases. cluster.long.test.ts runs many more.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { agreementCases } from './agreement-cases.ts';
 import { casesCount, testSeeds } from '../../test/support/seeds.ts';
 import { cases } from './cases.ts';
 import { operatorCases } from './operator-cases.ts';
@@ -25,7 +26,7 @@ test('the same seed gives the same trace', async () => {
 });
 
 test('all written cases end without a violation', async () => {
-  for (const [name, run] of Object.entries({ ...cases, ...operatorCases })) {
+  for (const [name, run] of Object.entries({ ...cases, ...operatorCases, ...agreementCases })) {
     for (const seed of testSeeds(casesCount(1, 3))) assert.deepEqual(await run(seed), [], `${name}, seed ${seed}`);
   }
 });

@@ -77,6 +77,8 @@ export class Checker {
   readsChecked = 0;
   readsWarned = 0;
   readsAloneChecked = 0;
+  /** Those of them that rested on an agreement. */
+  readsAgreedChecked = 0;
   /** How many of `samplesChecked` were written again after a delete of their range. */
   correctionsChecked = 0;
   readonly deletes: DeleteSeen[] = [];

@@ -30,6 +30,7 @@ const events = [
   'leave taken back',
   'retention changed during growth',
   'older member',
+  'readsAgreedChecked',
   'readsEarly',
   'piecesStored',
   'piecesFailed',

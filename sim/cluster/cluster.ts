@@ -7,12 +7,12 @@ import {
   ClusterState,
   type Formats,
   type NodeName,
-  planAlone,
   planEverything,
   replicasCount,
   windowStartOf,
 } from '../../src/cluster/index.ts';
 import { SimWorld } from '../world.ts';
+import { SimAggregation } from './aggregations.ts';
 import { Checker } from './checker.ts';
 import {
   type DataSize,
@@ -380,46 +380,15 @@ export class SimCluster {
   /** Queries a random node. Every fourth query is planned like an aggregation, which reads a partition from one owner. */
   read(isOracle = false): void {
     const node = this.some(this.nodes);
-    if (node && this.#readsCount++ % 4 === 3) void this.#readAlone(node);
-    else if (node) void this.readAt(node, isOracle);
+    if (!node) return;
+    const turn = this.#readsCount++ % 8;
+    if (turn === 3) void this.aggregationAt(node).byMarks();
+    else if (turn === 7) void this.aggregationAt(node).byAgreement();
+    else void this.readAt(node, isOracle);
   }
 
-  async #readAlone(node: ClusterNode): Promise<void> {
-    const askedMs = this.world.nowMs;
-    const { version } = node.state.clusterState.selectorRetention;
-    let { fromMs, toMs } = { fromMs: startMs - 4 * windowMs, toMs: startMs + hourMs };
-    const selection = { fromMs, toMs, wanted: new Uint8Array(0) };
-    const reach = {
-      startMs: fromMs,
-      stepMs: minuteMs,
-      stepsCount: (toMs - fromMs) / minuteMs,
-      beforeMs: 0,
-      afterMs: 0,
-    };
-    try {
-      const { frames, warnings } = await node.read(selection, (input) => {
-        const heard = this.plant.heardForSums?.(input.heard) ?? input.heard;
-        const plan = planAlone({ ...input, heard }, selection, reach);
-        ({ fromMs, toMs } = plan.selection ?? selection);
-        return plan;
-      });
-      if (warnings.length > 0) return;
-      this.world.trace(`read alone ${frames.length}`);
-      const by = `${node.state.name} from single owners ${frames.map(({ from }) => from).join(' ')}`;
-      const answers = frames.map(({ from, frame }) => ({ from, samples: decodeSamples(frame) }));
-      this.checker.onceAnswered(answers, this.world.nowMs, by);
-      this.checker.answered(
-        answers.flatMap(({ samples }) => samples),
-        fromMs,
-        toMs,
-        askedMs,
-        this.world.nowMs,
-        by,
-        { expiry: this.horizons.expiryFrom(version) },
-      );
-    } catch {
-      // Single owners can't serve this query, or the cluster is changing.
-    }
+  aggregationAt(node: ClusterNode): SimAggregation {
+    return new SimAggregation(this, node, startMs);
   }
 
   async readAt(node: ClusterNode, isOracle: boolean, mustBeComplete = false): Promise<void> {

@@ -3,6 +3,14 @@
 import { ByteReader } from '../../src/base/index.ts';
 import type { PeerLinks, ReceivedFrame } from '../../src/cluster/index.ts';
 import {
+  aggregatorLostAfterComparison,
+  missedByAggregator,
+  missedByTwoOwners,
+  overwrittenWithoutAggregator,
+  ownersChangedAfterComparison,
+  restartedAfterComparison,
+} from './agreement-cases.ts';
+import {
   copiedThenWritten,
   correctedWhileAway,
   deletedAcrossSplit,
@@ -129,7 +137,33 @@ export const mutants: Readonly<Record<string, Mutant>> = {
     decisions: { countsForNothing: () => false },
   },
   'a wrong clock that drops': { firstSeed: 20, decisions: { isClockTrusted: () => true } },
-  'a sum that heeds no marks': { heardForSums: (heard) => new Map([...heard.keys()].map((name) => [name, new Map()])) },
+  'a sum that heeds no marks': {
+    aggregation: { heard: (heard) => new Map([...heard.keys()].map((name) => [name, new Map()])) },
+  },
+  'an agreement with a node that tells nothing': {
+    case: missedByAggregator,
+    aggregation: { told: (told) => told.filter(({ frame }) => frame?.length) },
+  },
+  'an agreement on timestamps alone': { case: overwrittenWithoutAggregator, aggregation: { digestsOnlyTimes: true } },
+  'an agreement without the keeper of a hint': { case: missedByTwoOwners, aggregation: { comparesOnlyOwners: true } },
+  'an agreement that takes gaps for writes on their way': {
+    case: missedByAggregator,
+    aggregation: { told: (told, { round }) => (round === 'compare' ? told : []) },
+  },
+  'an agreement that forgets how far steps look back': { firstSeed: 2, aggregation: { ignoresReach: true } },
+  'an agreement that counts disputed partitions twice': {
+    case: overwrittenWithoutAggregator,
+    aggregation: { aggregatesDisputed: true },
+  },
+  'an agreement that outlasts its survey': {
+    case: aggregatorLostAfterComparison,
+    decisions: { maySurveyAgain: () => true },
+  },
+  'an agreement that outlasts its topology': {
+    case: ownersChangedAfterComparison,
+    decisions: { isAgreedUnder: () => true },
+  },
+  'an agreement that outlasts a restart': { case: restartedAfterComparison, decisions: { hasKeptSamples: () => true } },
   'a founder that nobody asks': { case: foundedByUnlisted, firstSeed: 6, decisions: { askedClaimants: () => [] } },
   'a read without two members': { firstSeed: 5, decisions: { mayLeaveOut: (storesCount) => storesCount <= 2 } },
   'a copy that calls its former cluster': { decisions: { asksFormerMembers: () => true } },

@@ -12,13 +12,13 @@ import {
   type Place,
   type PlacedMember,
   Placement,
-  type PlanInput,
 } from '../../src/cluster/index.ts';
 import type { WantedRetention } from '../../src/model/index.ts';
 import type { Clock } from '../../src/ports/index.ts';
 import { SimRandom } from '../random.ts';
 import { silentLog } from '../silent-log.ts';
 import type { SimWorld } from '../world.ts';
+import type { AggregationBugs } from './aggregations.ts';
 import type { Attempt } from './checker.ts';
 import type { DataSize } from './data.ts';
 import type { ClusterLinks } from './framed-links.ts';
@@ -45,8 +45,7 @@ export interface Plant {
   readonly hasBucket?: boolean;
   /** A member publishes its rule files at every start, as a single node does. */
   readonly publishesAlways?: boolean;
-  /** Changes the marks from which reads of single owners are planned. */
-  readonly heardForSums?: (heard: PlanInput['heard']) => PlanInput['heard'];
+  readonly aggregation?: AggregationBugs;
 }
 
 export const simTiming: Partial<ClusterTiming> = {

@@ -26,6 +26,7 @@ export interface Outcome {
   readonly readsChecked: number;
   readonly readsWarned: number;
   readonly readsAloneChecked: number;
+  readonly readsAgreedChecked: number;
   /** Plans that rested on recalled marks. */
   readonly readsEarly: number;
   /** Reads that went on without a slow member. */
@@ -421,6 +422,7 @@ export async function runScenario(seed: number, options: ScenarioOptions = {}): 
     readsChecked: checker.readsChecked,
     readsWarned: checker.readsWarned,
     readsAloneChecked: checker.readsAloneChecked,
+    readsAgreedChecked: checker.readsAgreedChecked,
     readsEarly: cluster.processes.reduce((sum, { node }) => sum + (node?.counters().read.early ?? 0), 0),
     readsSkipping: cluster.processes.reduce((sum, { node }) => sum + (node?.counters().read.slowSources ?? 0), 0),
     correctionsChecked: checker.correctionsChecked,

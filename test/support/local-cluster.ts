@@ -22,6 +22,7 @@ export interface LocalNodeOptions {
   /** The checkout that the node runs from. Undefined: this one. */
   readonly checkout?: string | undefined;
   readonly extraArguments?: readonly string[];
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 export class LocalNode {
@@ -47,6 +48,7 @@ export class LocalNode {
       {
         directory: options.directory,
         port: await freePort(),
+        environment: options.environment ?? {},
         extraArguments: [
           `--gossip-bind-addr=${gossipAddress}`,
           `--peers=${options.peers.join(',')}`,
@@ -101,12 +103,10 @@ export class LocalNode {
   }
 }
 
-export interface LocalClusterOptions {
+export interface LocalClusterOptions extends Pick<LocalNodeOptions, 'checkout' | 'extraArguments' | 'environment'> {
   /** Each node gets a directory below it. */
   readonly directory: string;
   readonly nodesCount: number;
-  readonly checkout?: string | undefined;
-  readonly extraArguments?: readonly string[];
 }
 
 /** Nodes are labelled A, B, C, … in the order in which they were added. */
@@ -149,12 +149,11 @@ export class LocalCluster {
   async #prepare(gossipPort: number, peers: readonly string[]): Promise<LocalNode> {
     const label = String.fromCodePoint('A'.charCodeAt(0) + this.nodes.length);
     const node = await LocalNode.prepare({
+      ...this.#options,
       label,
       directory: join(this.#options.directory, label),
       gossipPort,
       peers,
-      checkout: this.#options.checkout,
-      ...(this.#options.extraArguments ? { extraArguments: this.#options.extraArguments } : {}),
     });
     this.nodes.push(node);
     return node;
