@@ -5,7 +5,7 @@
 // Why this is complete: when a sample is acknowledged, at least two stores have it and have marked it. A mark is cleared only
 // when all owners have confirmed it. At most one store is left out. So either a node that answered has a mark for the cell: it
 // is read, or it lists the owner, which then has the sample. Or no node has a mark, and every owner has the sample.
-import { windowMs } from '../../base/index.ts';
+import { addPartition, windowMs } from '../../base/index.ts';
 import type { ReadSegment } from '../../model/index.ts';
 import { type NodeName, type ReadSelection, windowStartOf } from '../contracts.ts';
 import { Assignments, type Markers, type PartitionAssignment, type SourceChoice } from './assignments.ts';
@@ -120,6 +120,18 @@ export function planWithin(plan: ReadPlan, wanted: Uint8Array): ReadPlan {
     if (within.length > 0) sources.set(name, within);
   }
   return { ...plan, sources };
+}
+
+/** Reads a partition from its best owner, whatever the marks say. */
+export function planOneCopy(input: PlanInput, partition: number): ReadPlan {
+  const { fromMs, toMs, partitionsCount } = input;
+  const partitions = new Uint8Array((partitionsCount + 7) >> 3);
+  addPartition(partitions, partition);
+  const chosen = rankedOwners(input, input.owners(partition)).slice(0, 1);
+  return {
+    sources: new Map(chosen.map((name) => [name, [{ fromMs, toMs, partitions }]])),
+    ownerlessCount: 1 - chosen.length,
+  };
 }
 
 /** The plan that is always right: it reads everything from every node. Tests compare all others with it. */

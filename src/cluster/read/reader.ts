@@ -20,7 +20,7 @@ import { partitionsIn } from './bitmaps.ts';
 import { noReads } from './counters.ts';
 import { MarksExchange } from './marks-exchange.ts';
 import type { PlanInput } from './plan-input.ts';
-import { PlanMemory, planRead, planWithin, type ReadPlan } from './plan.ts';
+import { PlanMemory, planOneCopy, planRead, planWithin, type ReadPlan } from './plan.ts';
 import { ReadOfPeer } from './read-of-peer.ts';
 import {
   attemptsMax,
@@ -70,6 +70,8 @@ export interface ReadOptions {
   readonly format?: string | undefined;
   /** Only these partitions are read, a bit each; undefined: all. */
   readonly partitions?: Uint8Array | undefined;
+  /** Only this partition is read, from one owner, and no other member is asked. So any of its samples may be missing. */
+  readonly oneCopyOf?: number | undefined;
   /** Reads with the same object here share a survey of the marks (shared-survey.ts). Undefined: the read makes its own. */
   readonly surveyOf?: object | undefined;
   /** Of what the read is a part. */
@@ -185,13 +187,16 @@ export class ClusterReader {
   /** The returned function makes or finds the survey for each attempt of one read. */
   #surveyFor(
     { fromMs, toMs }: ReadSelection,
-    { surveyOf, round, span }: ReadOptions,
+    { surveyOf, round, oneCopyOf, span }: ReadOptions,
   ): (excluded: Excluded) => Promise<Surveyed> {
     const maySkip = (name: NodeName): boolean => this.#maySkip(name);
     let attemptsCount = 0;
+    const recall = (): Survey | undefined =>
+      oneCopyOf === undefined
+        ? this.#surveyor.recall(fromMs, toMs)
+        : this.#surveyor.recallOne(this.#state.topology.owners(oneCopyOf), this.#suspects());
     const own = async (excluded: Excluded, isFirst: boolean): Promise<Survey> =>
-      (isFirst && this.#surveyor.recall(fromMs, toMs)) ||
-      this.#surveyor.survey(fromMs, toMs, { excluded, maySkip, span });
+      (isFirst && recall()) || this.#surveyor.survey(fromMs, toMs, { excluded, maySkip, span });
     if (!surveyOf) return (excluded) => own(excluded, attemptsCount++ === 0);
     if (round) {
       return (excluded) => {
@@ -334,10 +339,14 @@ export class ClusterReader {
     return new Set([...this.#suspectUntilMs.keys(), ...(current === undefined ? [] : [current])]);
   }
 
-  #planner(selection: ReadSelection, { alone, round, partitions }: ReadOptions): (input: PlanInput) => ReadPlan {
+  #planner(
+    selection: ReadSelection,
+    { alone, round, partitions, oneCopyOf }: ReadOptions,
+  ): (input: PlanInput) => ReadPlan {
     if (round === 'compare') this.counters.agreements++;
     if (round === 'aggregate' && partitions) this.counters.disputed++;
     if (round) return (input) => this.#planRound(round, input);
+    if (oneCopyOf !== undefined) return (input) => planOneCopy(input, oneCopyOf);
     if (!alone) return (input) => planRead(input, this.#memory.plans);
     if (!mayBeServedAlone(alone, this.#state.clock.nowMs()) || this.#ownsAll()) {
       throw new TimbalaError('READ_NOT_ALONE', 'the steps are too new, or all is here');

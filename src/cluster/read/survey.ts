@@ -69,6 +69,16 @@ export class Surveyor {
     return { heard: ordered(heard), warnings: [], maySpare: true, assumed };
   }
 
+  /** For a read that need not be complete: this node if it is among the `owners`, or else one that has answered lately. */
+  recallOne(owners: readonly NodeName[], suspects: ReadonlySet<NodeName>): Survey | undefined {
+    const { name: self } = this.#state;
+    const name = owners.includes(self) ? self : owners.find((owner) => !suspects.has(owner) && !this.#isDoubted(owner));
+    if (name === undefined) return undefined;
+    // The plan heeds no marks, so their range does not matter.
+    const heard = name === self ? this.#marks.own(0, 0) : this.#marks.recall(name, 0, 0)?.heard;
+    return heard && { heard: new Map([[name, heard]]), warnings: [], maySpare: true };
+  }
+
   /** Something has changed or failed: nothing is recalled until surveys find the marks steady again. */
   unsettle(): void {
     this.#steadySinceMs = Number.POSITIVE_INFINITY;

@@ -49,6 +49,10 @@ export interface QueryReadsOptions {
   readonly main: RpcPeer<ClusterReadHandlers>;
   readonly readIds: ReadIds;
   readonly callId: number;
+  /** As in ReadOptions, for all reads. */
+  readonly oneCopyOf?: number | undefined;
+  /** Called when the query has waited for the main thread or for other nodes, before it goes on. */
+  readonly onResume?: () => void;
 }
 
 export class QueryReads {
@@ -118,9 +122,9 @@ export class QueryReads {
     control: QueryControl,
     gathering: () => G,
   ): Promise<{ readonly gathered: G; readonly warnings: readonly string[] }> {
-    const { main, readIds, callId } = this.#options;
+    const { main, readIds, callId, oneCopyOf, onResume } = this.#options;
     const readId = readIds.take();
-    const usual = { deadlineMs: remainingMsOf(control), surveyId: this.#sharedSurveyId };
+    const usual = { deadlineMs: remainingMsOf(control), surveyId: this.#sharedSurveyId, oneCopyOf };
     let gathered: G | undefined;
     let session: ReadSession | undefined;
     // Counts the memory of one attempt, so that it can be freed before the next.
@@ -130,6 +134,7 @@ export class QueryReads {
     try {
       let event = await main.call('open', { ...usual, ...terms, readId, callId, selection });
       for (;;) {
+        onResume?.();
         control.check();
         if (event.kind === 'end') {
           isOver = true;

@@ -15,6 +15,7 @@ export interface ReadCall {
   readonly round?: AgreementRound | undefined;
   readonly format?: string | undefined;
   readonly partitions?: Uint8Array | undefined;
+  readonly oneCopyOf?: number | undefined;
   /** Reads with the same id share a survey of the marks, until `forgetSurvey`. Unique on the channel. */
   readonly surveyId?: number | undefined;
 }

@@ -56,11 +56,11 @@ export class ReadService {
     // `Transferred` tells the channel which buffers to move. Callers see the plain types of ClusterReadHandlers.
     const handlers = {
       open: (call: ReadCall) => {
-        const { selection, deadlineMs, alone, round, format, partitions, surveyId } = call;
+        const { selection, surveyId } = call;
         const surveyOf = surveyId === undefined ? undefined : (surveys.get(surveyId) ?? {});
         if (surveyId !== undefined && surveyOf) surveys.set(surveyId, surveyOf);
         const span = this.#spansByCall.get(call.callId)?.begin('read the cluster');
-        const stream = this.#reads.open(selection, { deadlineMs, alone, round, format, partitions, surveyOf, span });
+        const stream = this.#reads.open(selection, { ...call, surveyOf, span });
         open.set(call.readId, { call, stream, span });
         this.#keep(call.callId, stream);
         return next(call);

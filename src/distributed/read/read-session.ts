@@ -92,15 +92,10 @@ export class ClusterSession implements Queryable {
     this.#reads.shareSurvey();
   }
 
-  /** Whether other members have series that this one lacks, and all of them can agree on samples. */
-  async isSharded(): Promise<boolean> {
-    return (await (this.#ownShare ??= this.#options.main.call('ownShare', undefined))) !== undefined;
-  }
-
   /** A hash spreads the series, so those of this node are a sample of all. If it owns none, the estimates are infinite. */
   async estimate(requests: readonly SelectRequest[], control: QueryControl): Promise<number[] | undefined> {
-    if (!(await this.isSharded())) return undefined;
-    const share = await this.#ownShare;
+    const share = await (this.#ownShare ??= this.#options.main.call('ownShare', undefined));
+    if (share === undefined) return undefined;
     const session = this.#options.reader.openQuerySession();
     try {
       return (await session.countSeries(requests, control)).map((count) => (share ? count / share : Infinity));

@@ -1,6 +1,7 @@
 // The request of a cluster read, encoded for the protocols: one byte for the kind, then JSON. Kind 2 is a fragment of
 // an aggregation, which PromQL encodes (docs/formats/fragments.md). Other kinds are reserved for later versions.
-import { ByteReader, ByteWriter, TimbalaError } from '../../base/index.ts';
+import { LRUCache } from 'lru-cache';
+import { ByteReader, ByteWriter, kib, TimbalaError } from '../../base/index.ts';
 import { type Matcher, rollupFields, type RollupWindows } from '../../model/index.ts';
 import type { TimeRange } from '../../promql/index.ts';
 import { type ReadRequest, selectorsFromPlain, selectorsToPlain } from '../../storage/index.ts';
@@ -124,9 +125,18 @@ function spareToPlain(spare: NonNullable<WantedSamples['spare']>): unknown[] {
   return [field, firstEndMs, lastEndMs, stepMs, rangeMs, needed];
 }
 
+/** By their JSON. Rules send the same selectors again and again, and to compile their expressions costs more than to find no series. */
+const knownMatchers = new LRUCache<string, readonly Matcher[]>({
+  maxSize: 128 * kib,
+  sizeCalculation: (_, json) => json.length,
+  memoMethod: (json) => selectorsFromPlain(JSON.parse(json))[0] ?? [],
+});
+
+const matchersFrom = (selectors: unknown): readonly Matcher[] => knownMatchers.memo(JSON.stringify(selectors));
+
 function samplesFrom(plain: unknown): WantedSamples {
   const [selectors, startMs, endMs, spare, mayLack] = listFrom(plain);
-  const [matchers = []] = selectorsFromPlain(selectors);
+  const matchers = matchersFrom(selectors);
   const request = { matchers, ...rangeFrom([startMs, endMs]), ...(mayLack === true && { mayLack }) };
   return spare === undefined ? request : { ...request, spare: spareFrom(spare) };
 }
@@ -143,7 +153,7 @@ function spareFrom(plain: unknown): WantedSamples['spare'] {
 function digestsFrom(plain: unknown): WantedDigests {
   const [selectors, sliceMs] = listFrom(plain);
   if (numberFrom(sliceMs) < 1) throw new RangeError('a slice has at least 1 ms');
-  return { matchers: selectorsFromPlain(selectors)[0] ?? [], sliceMs: numberFrom(sliceMs) };
+  return { matchers: matchersFrom(selectors), sliceMs: numberFrom(sliceMs) };
 }
 
 function rangeFrom(plain: unknown): TimeRange {

@@ -138,8 +138,11 @@ export class TypedCalls {
     };
     try {
       const view = this.#host.view(session, call);
-      const isSharded = session instanceof ClusterSession && (await session.isSharded());
-      const large = await leftToOwners(isSharded ? united.map(({ prepared }) => prepared) : [], view, control);
+      const large = await leftToOwners(
+        session instanceof ClusterSession ? united.map(({ prepared }) => prepared) : [],
+        view,
+        control,
+      );
       const small = united.filter(({ prepared }) => !large.has(prepared));
       for (const alike of Map.groupBy(small, ({ reach }) => reach).values()) {
         const found = await selectUnited(
