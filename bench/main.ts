@@ -37,10 +37,11 @@ import { findStores } from './stores.ts';
 import { benchTakeover } from './takeover.ts';
 import { targetsTable } from './targets.ts';
 import { benchTenants, tenantServers } from './tenants.ts';
+import { benchWide } from './wide.ts';
 import { benchYears } from './years.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape|discovery|growth|long|years|storage|replay|all [options]
-       npm run bench -- cluster|cluster-growth|fill|import|backup|merges|rewrites|cores|tenants [options]
+       npm run bench -- cluster|wide|cluster-growth|fill|import|backup|merges|rewrites|cores|tenants [options]
        npm run bench -- day [--scenario=large] [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- restart [--node-option=OPTION]… [options]
@@ -54,7 +55,7 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape
   --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too
   --twice                    measures this version twice, to show how much it differs from itself
   --only=NAME[,NAME]         timbala, prometheus, victoriametrics, mimir, thanos
-  --scenario=PATTERN         of ingest, query, scrape, discovery, histograms, long, years, cluster, chores, backup and fill: only those
+  --scenario=PATTERN         of ingest, query, scrape, discovery, histograms, long, years, cluster, wide, chores, backup and fill: those
                              whose name matches this regular expression, such as 'second load', 'head' or 'Q4'; backup has
                              'one node' and 'five nodes', fill has 'join' and 'lost'
   --scale=FACTOR             0.1: a tenth of the load (default 1)
@@ -148,6 +149,17 @@ const ofClusters: Readonly<
     const stores = findStores({ vminsert, vmstorage, vmselect }, before);
     const rows = await benchCluster(options, stores, new RegExp(flags.scenario, 'i'));
     return { servers: stores.map(({ name }) => name), rows };
+  },
+  async wide(options) {
+    const { vminsert, vmstorage, vmselect } = flags;
+    const kinds = [
+      ...versions,
+      ...findStores({ vminsert, vmstorage, vmselect }, undefined).filter(({ isOurs }) => !isOurs),
+    ];
+    return {
+      servers: kinds.map(({ name }) => name),
+      rows: await benchWide(options, kinds, new RegExp(flags.scenario, 'i')),
+    };
   },
   'cluster-growth': async (options) => ({ servers: ['timbala'], rows: await benchClusterGrowth(options) }),
   async capacity(options) {

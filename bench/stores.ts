@@ -19,6 +19,7 @@ const quietCoreShare = 0.08;
 const comparedPollMs = secondMs;
 
 interface StartedStore {
+  /** The one that answers queries comes first. */
   readonly processes: readonly ServerProcess[];
   readonly writeUrls: readonly string[];
   readonly queryUrl: string;
@@ -41,7 +42,11 @@ export class Store {
   }
 
   cpuSeconds(): number {
-    return sum(this.#started.processes.map((process) => process.cpuSeconds()));
+    return sum(this.cpuSecondsOfEach());
+  }
+
+  cpuSecondsOfEach(): number[] {
+    return this.#started.processes.map((process) => process.cpuSeconds());
   }
 
   /** Of the first thread of each process. */
@@ -154,7 +159,7 @@ function victoriaMetricsCluster(programs: VictoriaMetricsPrograms): StoreKind {
       );
       storages.push({ process, insertAt, selectAt });
     }
-    const copies = `-replicationFactor=${copiesCount}`;
+    const copies = `-replicationFactor=${Math.min(copiesCount, nodesCount)}`;
     const insertNodes = `-storageNode=${storages.map(({ insertAt }) => insertAt).join()}`;
     const selectNodes = `-storageNode=${storages.map(({ selectAt }) => selectAt).join()}`;
     const insert = await start('vminsert', programs.vminsert, insertNodes, copies);
@@ -170,7 +175,7 @@ function victoriaMetricsCluster(programs: VictoriaMetricsPrograms): StoreKind {
       `-cacheDataPath=${join(directory, 'cache')}`,
     );
     return {
-      processes: [...storages.map(({ process }) => process), insert, select],
+      processes: [select, insert, ...storages.map(({ process }) => process)],
       writeUrls: [`${insert.url}/insert/0/prometheus`],
       queryUrl: `${select.url}/select/0/prometheus`,
       flushUrls: storages.map(({ process }) => `${process.url}/internal/force_flush`),

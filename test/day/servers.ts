@@ -151,9 +151,9 @@ export class ServerRoom {
     return await this.#node('single', settings, alertmanager, []);
   }
 
-  async cluster(settings: NodeSettings): Promise<Server[]> {
+  async cluster(settings: NodeSettings, membersCount = 3): Promise<Server[]> {
     const alertmanager = await startAlertmanager(this.#t, this.#folderOf('cluster'), settings.shiftMs ?? 0);
-    const peers = await freeAddresses(3);
+    const peers = await freeAddresses(membersCount);
     return await Promise.all(
       peers.map((address, index) =>
         this.#node(`member${index + 1}`, settings, alertmanager, [

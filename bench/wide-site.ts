@@ -1,0 +1,95 @@
+// A single node or a cluster for `bench wide`, and what it spends.
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { minuteMs, present, secondMs, windowMs } from '../src/base/index.ts';
+import type { ClusterStatus } from '../src/cluster/index.ts';
+import { type Server, ServerRoom, startAll } from '../test/day/servers.ts';
+import type { Ending } from '../test/scrape/support.ts';
+import { removeDirectory } from '../test/support/processes.ts';
+import { metricsAt } from './node-calls.ts';
+import type { Version } from './run.ts';
+import { Store, type StoreKind } from './stores.ts';
+
+/** Costs depend on the age of the current window. The last hour and the five minutes before it fit into one of this age. */
+const windowAgeMs = 70 * minuteMs;
+
+export interface Spent {
+  /** Of each process. The one that is asked comes first. */
+  readonly cpuMs: readonly number[];
+  readonly elapsedMs: number;
+  /** Between the processes, without writes and repair. */
+  readonly bytes: number;
+  readonly requestsCount: number;
+}
+
+export class WideSite {
+  readonly store: Store;
+  /** None for a peer. */
+  readonly servers: readonly Server[];
+
+  private constructor(store: Store, servers: readonly Server[]) {
+    this.store = store;
+    this.servers = servers;
+  }
+
+  static async start(t: Ending, directory: string, of: Version | StoreKind, size: number): Promise<WideSite> {
+    if (!('checkout' in of)) {
+      const store = await of.start(directory, size);
+      t.after(() => store.kill());
+      return new WideSite(store, []);
+    }
+    removeDirectory(join(directory, of.name));
+    const room = new ServerRoom(t, join(directory, of.name));
+    const settings = { checkout: of.checkout, shiftMs: -((Date.now() - windowAgeMs) % windowMs) };
+    const servers = size === 1 ? [await room.singleNode(settings)] : await room.cluster(settings, size);
+    await startAll(servers, { files: () => ({ 'prometheus.yml': {} }) });
+    const urls = servers.map(({ url }) => url);
+    const store = new Store({
+      processes: servers.map(({ process }) => process),
+      writeUrls: urls,
+      queryUrl: present(urls[0], 'a server'),
+      flushUrls: urls.map((url) => `${url}/internal/flush`),
+      isSettled: async () => size === 1 || (await Promise.all(urls.map(hasNoBacklog))).every(Boolean),
+    });
+    await store.quiet();
+    return new WideSite(store, servers);
+  }
+
+  nowMs(): number {
+    return this.servers[0]?.nowMs() ?? Date.now();
+  }
+
+  /** `usual`: what the site has spent in a time without such work. CPU time at that rate is not counted. */
+  async spent(work: () => Promise<unknown>, usual?: Spent): Promise<Spent> {
+    const [traffic, before, startMs] = [await this.#traffic(), this.store.cpuSecondsOfEach(), performance.now()];
+    await work();
+    const elapsedMs = performance.now() - startMs;
+    const usualMs = (i: number): number => (usual ? ((usual.cpuMs[i] ?? 0) * elapsedMs) / usual.elapsedMs : 0);
+    const cpuMs = this.store
+      .cpuSecondsOfEach()
+      .map((seconds, i) => secondMs * (seconds - (before[i] ?? 0)) - usualMs(i));
+    const { bytes, requestsCount } = await this.#traffic();
+    return { cpuMs, elapsedMs, bytes: bytes - traffic.bytes, requestsCount: requestsCount - traffic.requestsCount };
+  }
+
+  async #traffic(): Promise<Pick<Spent, 'bytes' | 'requestsCount'>> {
+    if (this.servers.length === 0) {
+      // VictoriaMetrics caches its page of metrics for a second.
+      const page = await sleep(1.1 * secondMs).then(() => metricsAt(new URL(this.store.queryUrl).origin));
+      const bytes = page('vm_tcpdialer_read_bytes_total') + page('vm_tcpdialer_written_bytes_total');
+      return { bytes, requestsCount: page('vm_requests_total', '"search"') };
+    }
+    const pages = await Promise.all(this.store.writeUrls.map(metricsAt));
+    const total = (name: string): number =>
+      pages.reduce((sum, page) => sum + page(name, '"read"') + page(name, '"control"'), 0);
+    return {
+      bytes: total('timbala_peer_bytes_sent_total'),
+      requestsCount: total('timbala_peer_requests_sent_total'),
+    };
+  }
+}
+
+async function hasNoBacklog(url: string): Promise<boolean> {
+  const { data } = (await (await fetch(`${url}/api/v1/status/cluster`)).json()) as { data?: Partial<ClusterStatus> };
+  return data?.marks?.dueCount === 0;
+}

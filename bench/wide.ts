@@ -1,0 +1,161 @@
+// W1 to W3: what queries and rules cost with more members than copies, while samples arrive. Sites run one after the other, because two
+// clusters of eight would take each other's processors.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { dayMs, hourMs, minuteMs, secondMs } from '../src/base/index.ts';
+import { ordinarySize } from '../test/day/ordinary-load.ts';
+import { type Ending, withEnding } from '../test/scrape/support.ts';
+import { PrometheusApi } from '../test/support/prometheus-api.ts';
+import { Containers, containersMetric, namespacesCount } from './load/containers.ts';
+import { DayTargets } from './load/day-targets.ts';
+import { send } from './load/sender.ts';
+import { progress, type Row } from './report.ts';
+import { type BenchOptions, Measurements, scaled, scrapeIntervalMs, type Version } from './run.ts';
+import type { StoreKind } from './stores.ts';
+import { type Spent, WideSite } from './wide-site.ts';
+
+const sizes = { 'one node': 1, 'three members': 3, 'eight members': 8 };
+const seriesPerWrite = 2000;
+const writeLagMs = 5 * secondMs;
+const yearsMs = 3650 * dayMs;
+
+interface Trial {
+  readonly site: WideSite;
+  readonly options: BenchOptions;
+  readonly t: Ending;
+  add(what: string, unit: string, value: number): void;
+}
+
+interface Panel {
+  readonly query: string;
+  readonly rangeMs: number;
+  readonly stepMs: number;
+}
+
+const timesUntil = (endMs: number, rangeMs: number, stepMs: number): number[] =>
+  Array.from({ length: rangeMs / stepMs }, (_, index) => endMs - rangeMs + (index + 1) * stepMs);
+
+function report({ add }: Trial, { cpuMs, bytes, requestsCount }: Spent): number {
+  const totalMs = cpuMs.reduce((sum, each) => sum + each);
+  add('CPU time of all', 'ms', totalMs);
+  add('CPU time of the busiest', 'ms', Math.max(...cpuMs));
+  add('bytes between members', 'kB', bytes / 1e3);
+  add('requests between members', 'requests', requestsCount);
+  return totalMs;
+}
+
+/** Writes each series once in a scrape interval, from the one after `lastMs` on, until `signal`. */
+async function writeSteadily(
+  site: WideSite,
+  containers: Containers,
+  lastMs: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const { writeUrls } = site.store;
+  for (let timeMs = lastMs + scrapeIntervalMs; ; timeMs += scrapeIntervalMs) {
+    const bodies = [...containers.bodies([timeMs], seriesPerWrite)];
+    for (const [index, body] of bodies.entries()) {
+      const dueMs = timeMs + writeLagMs + (index * scrapeIntervalMs) / bodies.length;
+      while (site.nowMs() < dueMs && !signal.aborted) await sleep(50);
+      if (signal.aborted) return;
+      await send(writeUrls[index % writeUrls.length] ?? '', [body]);
+    }
+  }
+}
+
+async function draw(site: WideSite, { query, rangeMs, stepMs }: Panel): Promise<void> {
+  const endMs = site.nowMs();
+  const { data, error, warnings } = await new PrometheusApi(site.store.queryUrl).queryRange({
+    query,
+    startMs: endMs - rangeMs,
+    endMs,
+    stepMs,
+  });
+  if (data?.result.length !== namespacesCount || warnings)
+    throw new Error(`${query}: ${error ?? warnings?.join() ?? 'series are missing'}`);
+}
+
+/** `lastMs`: the time of the newest samples that are stored. */
+async function measurePanel(trial: Trial, containers: Containers, lastMs: number, panel: Panel): Promise<void> {
+  const { site, options } = trial;
+  const stop = new AbortController();
+  const measure = async (): Promise<void> => {
+    // The code is compiled meanwhile, and the writes catch up with the clock.
+    for (let count = 0; count < 3; count++) await draw(site, panel);
+    await sleep(writeLagMs);
+    const usual = await site.spent(() => sleep(writeLagMs));
+    for (let round = 0; round < options.rounds; round++) {
+      const spent = await site.spent(() => draw(site, panel), usual);
+      trial.add('share of the asked member', '%', (100 * (spent.cpuMs[0] ?? 0)) / report(trial, spent));
+    }
+  };
+  await Promise.all([writeSteadily(site, containers, lastMs, stop.signal), measure().finally(() => stop.abort())]);
+}
+
+async function lastHour(trial: Trial): Promise<void> {
+  const { site, options } = trial;
+  const containers = new Containers(scaled(50_000, options.scale));
+  const lastMs = site.nowMs() - 2 * scrapeIntervalMs;
+  await send(site.store.writeUrls, [...containers.bodies(timesUntil(lastMs, 65 * minuteMs, scrapeIntervalMs), 250)]);
+  // VictoriaMetrics shows new series only after some seconds.
+  if (site.servers.length === 0) await site.store.flush();
+  await site.store.quiet();
+  const query = `sum by (namespace) (rate(${containersMetric}[5m]))`;
+  await measurePanel(trial, containers, lastMs, { query, rangeMs: hourMs, stepMs: minuteMs });
+}
+
+async function tenYears(trial: Trial): Promise<void> {
+  const { site } = trial;
+  const containers = new Containers(namespacesCount, 'billed_seconds_total');
+  const lastMs = site.nowMs();
+  await send(site.store.writeUrls, [...containers.bodies(timesUntil(lastMs, yearsMs, 6 * hourMs), namespacesCount)]);
+  await site.store.flush();
+  await site.store.quiet();
+  const query = 'sum by (namespace) (rate(billed_seconds_total[4d]))';
+  await measurePanel(trial, containers, lastMs, { query, rangeMs: yearsMs, stepMs: 4 * dayMs });
+}
+
+/** The rules of kube-prometheus, over the targets of an ordinary day. Each round is one evaluation of all groups. */
+async function rules(trial: Trial): Promise<void> {
+  const { site, options, t } = trial;
+  const { store, servers } = site;
+  const size = await withEnding(ordinarySize);
+  const targets = await DayTargets.start(t, size);
+  const noRules = Object.fromEntries(Object.keys(size.moreRules).map((name) => [name, { groups: [] }]));
+  await send(store.queryUrl, targets.history(servers[0]?.shiftMs ?? 0));
+  for (const server of servers) server.takeFiles({ files: (port) => ({ ...targets.files(port), ...noRules }) });
+  await sleep(2 * size.scrapeIntervalMs);
+  const usual = await site.spent(() => sleep(size.scrapeIntervalMs));
+  for (const server of servers) server.takeFiles(targets);
+  await sleep(2 * size.ruleIntervalMs);
+  for (let round = 0; round < options.rounds; round++) {
+    const before = await store.counter('timbala_rule_evaluations_total');
+    report(trial, await site.spent(() => sleep(size.ruleIntervalMs), usual));
+    trial.add('evaluations', 'rules', (await store.counter('timbala_rule_evaluations_total')) - before);
+  }
+  trial.add('evaluations missed', 'groups', await store.counter('timbala_rule_slots_missed_total'));
+}
+
+const scenarios = { 'W1 last hour': lastHour, 'W2 ten years': tenYears, 'W3 rules': rules };
+
+/** Runs the scenarios whose name, with that of the size, matches. */
+export async function benchWide(
+  options: BenchOptions,
+  kinds: readonly (Version | StoreKind)[],
+  names: RegExp,
+): Promise<Row[]> {
+  const into = new Measurements();
+  for (const [scenario, run] of Object.entries(scenarios)) {
+    for (const [sizeName, size] of Object.entries(sizes)) {
+      const name = `${scenario}, ${sizeName}`;
+      // VictoriaMetrics needs another program for rules.
+      for (const kind of kinds.filter((each) => names.test(name) && (run !== rules || 'checkout' in each))) {
+        progress(`${name}: ${kind.name}`);
+        const add: Trial['add'] = (what, unit, value) => into.add(`${name}: ${what}`, unit, kind.name, value);
+        await withEnding(async (t) =>
+          run({ site: await WideSite.start(t, options.workDirectory, kind, size), options, t, add }),
+        );
+      }
+    }
+  }
+  return into.rows();
+}
