@@ -162,8 +162,8 @@ export class SimAggregation {
           add(event.from, event.frame);
           continue;
         }
-        const others = event.compared ?? event.others.map((from) => ({ from, segments: [] }));
-        answers = [{ from: name, segments: event.own }, ...others].map((share) => ({ ...share, samples: [] }));
+        const { others, compared } = event;
+        answers = [name, ...others].map((from) => ({ from, segments: compared?.get(from) ?? [], samples: [] }));
         if (event.own.length > 0) for await (const frame of store.read(event.selection, event.own)) add(name, frame);
       }
       this.#isWarned ||= event.warnings.length > 0;

@@ -113,6 +113,16 @@ export const ownersChangedAfterComparison: Case = async (seed, plant) => {
   return stage.end();
 };
 
+/** The aggregator has become an owner again while it drops the partition. The samples go after the comparison, before the drop ends. */
+export const droppedAfterComparison: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 4);
+  await writeWithout(stage, [], stage.owner(1));
+  const { state } = stage.node(stage.owner(0));
+  state.beginDrop(partitionOf(series));
+  await aggregate(stage, () => stage.finish(state.store.dropPartition(partitionOf(series), 'all')));
+  return stage.end();
+};
+
 export const agreementCases: Readonly<Record<string, Case>> = {
   missedByAggregator,
   overwrittenWithoutAggregator,
@@ -120,4 +130,5 @@ export const agreementCases: Readonly<Record<string, Case>> = {
   aggregatorLostAfterComparison,
   restartedAfterComparison,
   ownersChangedAfterComparison,
+  droppedAfterComparison,
 };

@@ -4,6 +4,7 @@ import { ByteReader } from '../../src/base/index.ts';
 import type { PeerLinks, ReceivedFrame } from '../../src/cluster/index.ts';
 import {
   aggregatorLostAfterComparison,
+  droppedAfterComparison,
   missedByAggregator,
   missedByTwoOwners,
   overwrittenWithoutAggregator,
@@ -162,6 +163,10 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'an agreement that outlasts its topology': {
     case: ownersChangedAfterComparison,
     decisions: { isAgreedUnder: () => true },
+  },
+  'an agreement on samples that are being dropped': {
+    case: droppedAfterComparison,
+    decisions: { withholdsSamples: () => false },
   },
   'an agreement that outlasts a restart': { case: restartedAfterComparison, decisions: { hasKeptSamples: () => true } },
   'a founder that nobody asks': { case: foundedByUnlisted, firstSeed: 6, decisions: { askedClaimants: () => [] } },

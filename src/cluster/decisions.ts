@@ -78,6 +78,11 @@ export const decisions = {
     return surveyedEpoch === epoch;
   },
 
+  /** Whether reads get nothing of a partition. An aggregator must still have what it has told a digest of. */
+  withholdsSamples(isDropping: boolean): boolean {
+    return isDropping;
+  },
+
   /** Whether a node marks everything that it has of a partition when the owners change. */
   remarks(before: readonly OwnerToken[], after: readonly OwnerToken[]): boolean {
     return before.length !== after.length || !before.every((owner) => after.includes(owner));

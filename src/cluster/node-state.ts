@@ -274,6 +274,10 @@ export class NodeState {
     while (partitions.some((partition) => this.#dropping.has(partition))) await this.#dropEnd.promise;
   }
 
+  get dropping(): ReadonlySet<number> {
+    return this.#dropping;
+  }
+
   isDropping(partition: number): boolean {
     return this.#dropping.has(partition);
   }

@@ -6,8 +6,8 @@ import type { Clock, Timer } from '../../ports/index.ts';
 import type { NodeName, StateHash, ReadSelection } from '../contracts.ts';
 import { replicasCount } from '../decisions.ts';
 import type { AssumedMarks } from '../messages.ts';
-import type { AgreementRound } from './agreed-survey.ts';
 import type { ReadCounters } from './counters.ts';
+import type { ReadPlan } from './plan.ts';
 import type { Share } from './shares.ts';
 import type { StragglerWatch } from './stragglers.ts';
 import type { Excluded } from './survey.ts';
@@ -30,8 +30,8 @@ export type ReadEvent =
       /** The earliest time that is read from one of them. Infinite if there are none. */
       readonly othersFromMs: number;
       readonly shared: readonly Share[];
-      /** In a comparison: the shares of all others. */
-      readonly compared?: readonly Share[];
+      /** In a comparison: what each node is asked for, this one included. */
+      readonly compared?: ReadPlan['sources'];
       /** Of a shared survey. Plans with the same number may read `own` from the same snapshot. */
       readonly surveyNumber?: number;
     }
@@ -78,7 +78,8 @@ export interface PlannedRead {
   readonly dropsCounts: ReadonlyMap<NodeName, number>;
   /** Each node's epoch at that time. */
   readonly epochs: ReadonlyMap<NodeName, number>;
-  readonly round?: AgreementRound | undefined;
+  /** As in the event `plan`. */
+  readonly compared?: ReadPlan['sources'] | undefined;
   /** If the plan rests on recalled marks: what each other member has to confirm before the read may end. */
   readonly assumed?: ReadonlyMap<NodeName, AssumedMarks> | undefined;
   /** As in the event `plan`. */
@@ -240,7 +241,7 @@ export class ClusterReadStream implements ReadStream {
     if (this.#failure) return;
     const abort = (this.#abort = new AbortController());
     const { signal } = abort;
-    const { selection, own, shares, surveyNumber, round } = planned;
+    const { selection, own, shares, surveyNumber, compared } = planned;
     const others = [...new Set(shares.map(({ from }) => from))];
     const shared = shares.filter(({ isShared }) => isShared);
     // Ignores what comes with a request that follows an earlier plan.
@@ -254,7 +255,7 @@ export class ClusterReadStream implements ReadStream {
       others,
       othersFromMs,
       shared,
-      ...(round && round !== 'aggregate' && { compared: shares }),
+      ...(compared && { compared }),
       ...(surveyNumber && { surveyNumber }),
     });
     const watch = this.#host.watch(maySkip);

@@ -16,7 +16,7 @@ import type { Topology } from '../topology.ts';
 import { type AgreedSurvey, AgreedSurveys, type AgreementRound } from './agreed-survey.ts';
 import { AgreedPlans } from './plan-agreed.ts';
 import { AloneMemory, mayBeServedAlone, planAlone, planWholeAlone } from './plan-alone.ts';
-import { partitionsIn } from './bitmaps.ts';
+import { partitionsIn, without } from './bitmaps.ts';
 import { noReads } from './counters.ts';
 import { MarksExchange } from './marks-exchange.ts';
 import type { PlanInput } from './plan-input.ts';
@@ -134,7 +134,7 @@ export class ClusterReader {
     void new ReadServer(state, exchange, timing, this.counters, {
       hasMarks: (assumed) => this.#marks.areOwnAs(assumed),
       read: (selection, segments, signal) => {
-        const served = this.#unexpired(segments);
+        const served = this.#lasting(this.#unexpired(segments));
         this.#hurryRepair(served);
         return state.store.read(selection, served, signal);
       },
@@ -311,12 +311,12 @@ export class ClusterReader {
     const dropsCounts = new Map([...heard].map(([member, { dropsCount }]) => [member, dropsCount]));
     return {
       selection: planned.selection ?? selection,
-      own,
+      own: round ? this.#lasting(own) : own,
       // In an agreement, no answer depends on what this node has.
       shares: sharesOf(sources, name, round ? [] : own, selection.toMs - selection.fromMs),
       dropsCounts,
       epochs: new Map([...heard].map(([member, { epoch }]) => [member, epoch])),
-      round,
+      compared: round && round !== 'aggregate' ? sources : undefined,
       assumed,
       maySpare,
       surveyNumber,
@@ -426,6 +426,14 @@ export class ClusterReader {
     return segments
       .filter(({ toMs }) => toMs >= horizonMs)
       .map((segment) => ({ ...segment, fromMs: Math.max(segment.fromMs, horizonMs) }));
+  }
+
+  /** Without partitions that are being dropped. Their samples may go at any moment, so no digest may vouch for them. */
+  #lasting(segments: ReadSegment[]): ReadSegment[] {
+    const { dropping, decisions } = this.#state;
+    if (!decisions.withholdsSamples(dropping.size > 0)) return segments;
+    const dropped = Uint16Array.from(dropping);
+    return segments.map((segment) => ({ ...segment, partitions: without(segment.partitions, dropped) }));
   }
 
   /**

@@ -137,10 +137,10 @@ export class OwnerAggregation {
       control,
       (session, event, counted) => answerDigests(reader, session, request, event.own, counted),
     );
-    return [
-      { segments: planned.own, frame: own },
-      ...present(planned.compared, 'the shares').map(({ from, segments }) => ({ segments, frame: others.get(from) })),
-    ];
+    return Array.from(present(planned.compared, 'the sources'), ([name, segments]) => ({
+      segments,
+      frame: planned.others.includes(name) ? others.get(name) : own,
+    }));
   }
 
   async #byAgreement(
