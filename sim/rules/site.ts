@@ -253,7 +253,7 @@ export class Site {
       read: (searches) =>
         step(() =>
           searches.map((search) =>
-            search.isOfOwnCopy ? this.read(search, [machine]) : this.#sightOf(machine).read(search),
+            search.isOfOneCopy ? this.read(search, [machine]) : this.#sightOf(machine).read(search),
           ),
         ),
       // Each sample has its own way, so a write that is cut off leaves a part.

@@ -44,8 +44,8 @@ export interface SampleSearch {
   readonly labels: Labels;
   readonly fromMs: number;
   readonly toMs: number;
-  /** True: no other member is asked, so any of the samples may be missing. */
-  readonly isOfOwnCopy?: boolean;
+  /** True: `labels` are all labels of one series, and only one of its owners is asked. So any of the samples may be missing. */
+  readonly isOfOneCopy?: boolean;
   /** If there is no room for the samples, none are found. */
   readonly admit?: ResultAdmission | undefined;
 }

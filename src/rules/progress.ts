@@ -76,9 +76,9 @@ export async function readProgress(
   group: RuleGroup,
   fromMs: number,
   toMs: number,
-  isOfOwnCopy = false,
+  isOfOneCopy = false,
 ): Promise<Map<number, SlotProgress>> {
-  const [samples = []] = await storage.read([{ labels: labelsOfGroup(slotName, group), fromMs, toMs, isOfOwnCopy }]);
+  const [samples = []] = await storage.read([{ labels: labelsOfGroup(slotName, group), fromMs, toMs, isOfOneCopy }]);
   return new Map(samples.map(({ timeMs, value }) => [timeMs, entryOf(value)]));
 }
 

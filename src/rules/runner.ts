@@ -299,8 +299,8 @@ export class GroupRunner {
     const slotMs = this.#slotAt(nowMs);
     // The usual case: another owner has done the only new slot. No copy can say more than that.
     if (this.#handledMs === slotMs - group.intervalMs && this.trouble === '') {
-      const own = await readProgress(storage, group, slotMs, slotMs, true);
-      if (own.get(slotMs)?.stage === 'done') return own;
+      const ofOneCopy = await readProgress(storage, group, slotMs, slotMs, true);
+      if (ofOneCopy.get(slotMs)?.stage === 'done') return ofOneCopy;
     }
     if (this.#handledMs !== undefined) return readProgress(storage, group, this.#handledMs + 1, nowMs);
     const progress = await readProgress(storage, group, nowMs - lookBackMs(group), nowMs);

@@ -5,6 +5,7 @@ import { answerCall, type ApiCall, evaluateSteps, Parameters, type QueryContext 
 import { discardIfLarge, hasCode, minuteMs, RpcPeer, secondMs, TimbalaError, Transferred } from '../../base/index.ts';
 import { type ClusterReadHandlers, serveReplicaReader } from '../../distributed/index.ts';
 import { ClusterSession, type ClusterSessionOptions, readerForReplica, ReadIds } from '../../distributed/read/index.ts';
+import { Labels } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import {
   KnownSelectors,
@@ -35,6 +36,7 @@ import {
 } from './protocol.ts';
 import { packSteps, transferSteps, unpackSteps } from './steps-message.ts';
 import { type Session, TypedCalls } from './typed-calls.ts';
+import type { TypedQuery } from './typed-query.ts';
 import type { RoleContext, StorageStart } from '../role.ts';
 import { openRoleReader } from '../storage/role-reader.ts';
 
@@ -121,7 +123,7 @@ class QueryRole {
   readonly #typedCalls: TypedCalls;
   /** The query that has last checked its limits, and when. */
   readonly #lastCheck: { by?: unknown; atMs: number } = { atMs: 0 };
-  readonly #cluster: Pick<ClusterSessionOptions, 'main' | 'readIds' | 'growthKernel'> | undefined;
+  readonly #cluster: Pick<ClusterSessionOptions, 'main' | 'readIds' | 'growthKernel' | 'onResume'> | undefined;
   readonly #running = new Map<number, RunningAnswer>();
   /** Monotonic time when an answer was last cut off because of damage. */
   #brokenOffMs = Number.NEGATIVE_INFINITY;
@@ -152,7 +154,7 @@ class QueryRole {
       control: (call) =>
         this.#control({ ...call, allowance: 'all' }, undefined, clock.monotonicMs(), undefined, call.patienceMs),
       openSession: (call) =>
-        call.queries.every(({ isOfOwnCopy }) => isOfOwnCopy) ? reader.openQuerySession() : this.#openSession(call),
+        this.#openSession(call, call.queries.length === 1 ? call.queries[0]?.oneCopyOf : undefined),
       view: (session, call) => this.#view(session, call),
     });
     this.#replicaLabels = new ReplicaLabels(start.replicaLabels);
@@ -160,6 +162,8 @@ class QueryRole {
     this.#cluster = cluster && {
       main: new RpcPeer<ClusterReadHandlers>(cluster),
       readIds: new ReadIds(),
+      // A rule that waits for a busy member is not slow. Slow rules read alone, which would make the members busier still.
+      onResume: () => (this.#lastCheck.by = undefined),
       growthKernel,
     };
     this.#clock = clock;
@@ -313,10 +317,11 @@ class QueryRole {
     );
   }
 
-  #openSession(call: Pick<QueryCall, 'id'>): Session {
-    return this.#cluster
-      ? new ClusterSession({ ...this.#cluster, reader: this.#reader, callId: call.id })
-      : this.#reader.openQuerySession();
+  #openSession(call: Pick<QueryCall, 'id'>, labelPairs?: TypedQuery['oneCopyOf']): Session {
+    const reader = this.#reader;
+    if (!this.#cluster) return reader.openQuerySession();
+    const oneCopyOf = labelPairs && reader.partitionOf(new Labels(labelPairs));
+    return new ClusterSession({ ...this.#cluster, reader, callId: call.id, oneCopyOf });
   }
 
   #view(session: Session, { tenants }: Pick<QueryCall, 'tenants'>): SeriesView {
@@ -337,7 +342,7 @@ class QueryRole {
         tenants,
         metadataOf: (metrics) => this.#main.call('metadataOf', { metrics, tenants }),
         ruleReports: () => this.#main.call('ruleReports', undefined),
-        tsdbStatus: (rowsMax) => this.#reader.tsdbStatus(rowsMax),
+        tsdbStatus: (rowsMax, check) => this.#reader.tsdbStatus(rowsMax, check),
         parts: () => this.#reader.countedParts(),
       },
     };

@@ -10,8 +10,8 @@ export interface TypedQuery extends Omit<RuleQuery, 'admit'> {
   readonly metricsFromMs?: number;
   /** True if the same text is likely to come again. */
   readonly isRepeated?: boolean;
-  /** As in SampleSearch. */
-  readonly isOfOwnCopy?: boolean | undefined;
+  /** The stored labels of a series, as pairs. If this is the only query of its call, it reads one copy of that series. */
+  readonly oneCopyOf?: readonly string[] | undefined;
 }
 
 /** `more`: further matchers. Naming a replica label, it gets each series as it is stored, and not those of several servers as one. */

@@ -1,5 +1,6 @@
 // A tenant's storage as the rules worker reaches it: through the main thread's query workers and its queue of writes.
 import { type RpcPeer, TimbalaError } from '../../base/index.ts';
+import { defaultTenant, type Labels, tenantLabel } from '../../model/index.ts';
 import {
   notAVector,
   type RuleQuery,
@@ -47,9 +48,10 @@ export class WorkerStorage implements RuleStorage {
   }
 
   async read(searches: readonly SampleSearch[]): Promise<RuleSample[][]> {
-    const queries = searches.map(({ labels, fromMs, toMs, ...terms }) => ({
+    const queries = searches.map(({ labels, fromMs, toMs, isOfOneCopy, admit }) => ({
       ...storedSamplesQuery(labels, fromMs, toMs),
-      ...terms,
+      admit,
+      oneCopyOf: isOfOneCopy ? this.#stored(labels).pairs : undefined,
       isRepeated: fromMs === toMs,
     }));
     return (await this.#results(queries)).map((result, index) => {
@@ -57,6 +59,10 @@ export class WorkerStorage implements RuleStorage {
       if (searches[index]?.admit && /^(?:RULE_TOO_LARGE|QUERY_TOO_MUCH_MEMORY):/.test(result.error)) return [];
       throw new TimbalaError('RULES_UNAVAILABLE', `the stored state can't be read: ${result.error}`);
     });
+  }
+
+  #stored(labels: Labels): Labels {
+    return this.#tenant === defaultTenant ? labels : labels.with(tenantLabel, this.#tenant);
   }
 
   async append(samples: readonly RuleSample[]): Promise<string | undefined> {
