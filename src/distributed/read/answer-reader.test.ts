@@ -65,3 +65,19 @@ test('a read that is not cancelled is complete', async () => {
   assert.deepEqual(frames, [Uint8Array.of(7)]);
   assert.equal(opened.count, 0);
 });
+
+test('a read is cancelled even in a loop that lets no message through', async () => {
+  const stop = new AbortController();
+  let stepsCount = 0;
+  const { reader } = readerOver(async (_encoded, _range, _session, control) => {
+    for (; stepsCount < 1000; stepsCount++) {
+      if (stepsCount === 3) stop.abort();
+      control.check();
+    }
+    return new Uint8Array(1);
+  });
+  await assert.rejects(reader.read(selection, [], stop.signal)[Symbol.asyncIterator]().next(), {
+    code: 'READ_CANCELLED',
+  });
+  assert.equal(stepsCount, 3);
+});

@@ -53,13 +53,14 @@ export class AnswerReader {
     segments: readonly ReadSegment[],
     signal?: AbortSignal,
     fragmentMsMax = Infinity,
+    isCancelled?: () => boolean,
   ): AsyncGenerator<Uint8Array<ArrayBuffer>, void, undefined> {
     const wanted = decodeWanted(selection.wanted);
     const mayLack = wanted.kind === 'samples' && wanted.requests.some((request) => request.mayLack);
     const session = mayLack ? this.#reader.openQuerySession() : this.#reader.openSession();
     const { addBytes, release } = this.#openMemory();
     const check = (): void => {
-      if (signal?.aborted) throw readCancelled();
+      if (signal?.aborted || isCancelled?.()) throw readCancelled();
     };
     const control = { check, addBytes };
     try {

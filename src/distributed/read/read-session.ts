@@ -1,6 +1,6 @@
 // The whole cluster as a Queryable, for one query. The main thread plans the read and forwards the answers of other
 // nodes. The worker reads this node's share from its own reader, without encoding it.
-import { errorMessage, hasCode, utf8Text } from '../../base/index.ts';
+import { errorMessage, hasCode, sortChecked, utf8Text } from '../../base/index.ts';
 import { compareUtf8, decodeLabels, Labels, type ReadSegment } from '../../model/index.ts';
 import {
   CountedControl,
@@ -158,7 +158,7 @@ export class ClusterSession implements Queryable {
         finish: () =>
           requests.map(({ sparing }, request) => {
             const ofOwn = own[request]?.series ?? [];
-            const series = union.series(request, ofOwn, sparing);
+            const series = union.series(request, ofOwn, sparing, () => control.check());
             // The series of this node were counted when they were found.
             control.addBytes(labelsBytesUsual * (series.length - ofOwn.length));
             return { series };
@@ -196,7 +196,7 @@ export class ClusterSession implements Queryable {
       },
       partitions,
     );
-    return [...found.values()].sort(Labels.compare);
+    return sortChecked([...found.values()], Labels.compare, () => control.check());
   }
 
   /** The names of the owners of each series. */
@@ -225,7 +225,7 @@ export class ClusterSession implements Queryable {
       },
       told: (into, text) => into.add(utf8Text(text)),
     });
-    return [...found].sort(compareUtf8);
+    return sortChecked([...found], compareUtf8, () => control.check());
   }
 
   /** Collects texts from this node's storage and from other nodes. */

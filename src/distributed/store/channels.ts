@@ -105,6 +105,8 @@ export type ReaderMethods = {
           readonly selection: ReadSelection;
           readonly segments: readonly ReadSegment[];
           readonly fragmentMsMax: number | undefined;
+          /** In shared memory, because a busy worker reads no messages. Its element becomes 1 when the read is cancelled. */
+          readonly cancelled: Int32Array;
         }
       | undefined;
   }) => Uint8Array | undefined;
@@ -263,7 +265,12 @@ export function serveReplicaReader(channel: Channel, reader: ReplicaReader): voi
     nextOfRead: async ({ readId, first }) => {
       if (first) {
         const stop = new AbortController();
-        reads.open(readId, reader.read(first.selection, first.segments, stop.signal, first.fragmentMsMax), stop);
+        const isCancelled = (): boolean => Atomics.load(first.cancelled, 0) === 1;
+        reads.open(
+          readId,
+          reader.read(first.selection, first.segments, stop.signal, first.fragmentMsMax, isCancelled),
+          stop,
+        );
       }
       const frame = await reads.next(readId);
       return new Transferred(frame, frame ? [frame.buffer] : []);
@@ -299,7 +306,11 @@ export function connectReplicaReader(peer: RpcPeer<ReaderMethods>, newId: () => 
       fragmentMsMax?: number,
     ) {
       const readId = newId();
-      const close = (): void => peer.notify('closeRead', { readId });
+      const cancelled = new Int32Array(new SharedArrayBuffer(4));
+      const close = (): void => {
+        Atomics.store(cancelled, 0, 1);
+        peer.notify('closeRead', { readId });
+      };
       // Closes at once. `finally` would wait for the current frame.
       signal?.addEventListener('abort', close);
       let isOver = false;
@@ -308,7 +319,7 @@ export function connectReplicaReader(peer: RpcPeer<ReaderMethods>, newId: () => 
           if (signal?.aborted) throw readCancelled();
           const frame = await peer.call('nextOfRead', {
             readId,
-            first: number === 0 ? { selection, segments, fragmentMsMax } : undefined,
+            first: number === 0 ? { selection, segments, fragmentMsMax, cancelled } : undefined,
           });
           // A closed read ends like a complete one, so this must throw.
           if (signal?.aborted) throw readCancelled();

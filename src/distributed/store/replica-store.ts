@@ -69,12 +69,13 @@ export interface ReplicaReader {
   digestsOf(partitions: Uint32Array, startMs: number, endMs: number): Promise<Digest[]>;
   scan(extent: Extent): AsyncIterable<SamplesPayload>;
   heldPartitions(): Promise<Uint32Array>;
-  /** A fragment fails with READ_NOT_SHARED after `fragmentMsMax`. */
+  /** A fragment fails with READ_NOT_SHARED after `fragmentMsMax`. `isCancelled` also ends a loop during which `signal` can't fire. */
   read(
     selection: ReadSelection,
     segments: readonly ReadSegment[],
     signal?: AbortSignal,
     fragmentMsMax?: number,
+    isCancelled?: () => boolean,
   ): AsyncIterable<Uint8Array>;
 }
 

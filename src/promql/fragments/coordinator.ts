@@ -111,7 +111,8 @@ export class FragmentCoordinator {
       const forAll = leadsOfSummaries(cohorts, replicaLabels);
       const isPlain = cohorts.every(({ variant }) => variant.size === 0);
       censuses.set(keyOf(request), isPlain ? undefined : forAll ? 'summary' : 'list');
-      const leads = forAll ?? (task === 'list' ? leadsOfLists(cohorts, replicaLabels) : undefined);
+      const leads =
+        forAll ?? (task === 'list' ? leadsOfLists(cohorts, replicaLabels, () => control.check()) : undefined);
       const { first, end } = stepsWithin(wider, answer.fromMs, answer.toMs);
       const steps = { startMs: reach.startMs + first * reach.stepMs, stepsCount: end - first };
       return leads && first < end ? { leads, reach: { ...reach, ...steps } } : undefined;

@@ -2,6 +2,7 @@
 // the other variants are left out. A series without a lead is read as samples and united by the coordinator.
 //
 // A choice gives each id one variant at most. So nothing counts twice, even if samples arrive between the census and the aggregation.
+import { noCheck, throttled } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import { hides, isFrequent } from '../pairs/coverage.ts';
 import type { ReplicaLabels } from '../pairs/replica-labels.ts';
@@ -30,10 +31,12 @@ export function leadsOfSummaries(cohorts: readonly Cohort[], replica: ReplicaLab
 }
 
 /** `cohorts`: the lists of all nodes. Undefined if most series have no lead: reading all as samples then costs little more. */
-export function leadsOfLists(cohorts: readonly Cohort[], replica: ReplicaLabels): Leads | undefined {
+export function leadsOfLists(cohorts: readonly Cohort[], replica: ReplicaLabels, check = noCheck): Leads | undefined {
+  const tick = throttled(check);
   const storedOf = new Map<bigint, Cohort[]>();
   for (const cohort of cohorts) {
     for (const id of cohort.ids) {
+      tick();
       const stored = storedOf.get(id);
       if (stored) stored.push(cohort);
       else storedOf.set(id, [cohort]);
@@ -42,6 +45,7 @@ export function leadsOfLists(cohorts: readonly Cohort[], replica: ReplicaLabels)
   const led = new Map<string, { readonly variant: Labels; readonly ids: bigint[] }>();
   const leadless: bigint[] = [];
   for (const [id, stored] of storedOf) {
+    tick();
     const variant = leadOf(stored, replica);
     if (variant && !led.has(variant.key())) led.set(variant.key(), { variant, ids: [] });
     (variant ? led.get(variant.key())?.ids : leadless)?.push(id);
