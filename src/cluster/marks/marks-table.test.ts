@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { startCpuMs } from '../../../test/support/waiting.ts';
 import { TimbalaError, windowMs } from '../../base/index.ts';
 import { cellKey } from '../contracts.ts';
 import { PartitionSet } from '../partition-set.ts';
@@ -218,4 +219,13 @@ test('new series in the current window change nothing for readers, and repair ke
   assert.deepEqual(unconfirmed(), [7, 8, 9, 10, 11], 'other owners');
   marks.confirm(scope, marks.get(scope)?.version ?? 0, 'b');
   assert.deepEqual(unconfirmed(), [8, 9, 10], 'the comparison has begun');
+});
+
+test('a write of ten years is marked at once', () => {
+  const marks = new MarksTable();
+  const cpuMs = startCpuMs();
+  marks.markWritten(Array.from({ length: 43_800 }, (_, window) => cellKey(7, (1 + window) * windowMs)));
+  assert.ok(cpuMs() < 1000, `${cpuMs()} ms`);
+  assert.ok(marks.get(whole));
+  assert.equal(marks.oldestWindowMs(7), windowMs);
 });

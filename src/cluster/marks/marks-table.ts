@@ -121,11 +121,14 @@ export class MarksTable {
     const version = ++this.#history;
     let firstOfWindow = Number.NaN;
     let layer: MarkLayer | undefined;
+    let keptFromMs: number | undefined;
     for (let i = 0; i < cells.length;) {
       const cell = cells[i] ?? 0;
       if (!isOfWindow(cell, firstOfWindow)) {
         firstOfWindow = cell - cellPartition(cell);
-        layer = this.#layerFor(cellWindowStartMs(cell));
+        const windowStartMs = cellWindowStartMs(cell);
+        layer = this.#windows.get(windowStartMs);
+        if (!layer && windowStartMs >= (keptFromMs ??= oldestKeptMs(cells))) layer = this.#layerFor(windowStartMs);
         if (layer) layer.writtenAt = version;
       }
       const partition = cell - firstOfWindow;
@@ -334,4 +337,10 @@ export class MarksTable {
     }
     return { topologyHash };
   }
+}
+
+/** Older windows of a write get no layer, because its newer ones would displace it at once. A backfill may have thousands. */
+function oldestKeptMs(cells: ArrayLike<CellKey>): number {
+  const starts = [...new Set(Array.from(cells, cellWindowStartMs))].sort((a, b) => b - a);
+  return starts[windowsMax - 1] ?? Number.NEGATIVE_INFINITY;
 }
