@@ -107,7 +107,10 @@ async function tenYears(trial: Trial): Promise<void> {
   const { site } = trial;
   const containers = new Containers(namespacesCount, 'billed_seconds_total');
   const lastMs = site.nowMs();
-  await send(site.store.writeUrls, [...containers.bodies(timesUntil(lastMs, yearsMs, 6 * hourMs), namespacesCount)]);
+  const timesMs = timesUntil(lastMs, yearsMs, dayMs);
+  // The newest days come first. In time order, release 0.5.0 would need minutes for their dirty marks.
+  for (const some of [timesMs.splice(-20), timesMs])
+    await send(site.store.writeUrls, [...containers.bodies(some, namespacesCount)]);
   await site.store.flush();
   await site.store.quiet();
   const query = 'sum by (namespace) (rate(billed_seconds_total[4d]))';
