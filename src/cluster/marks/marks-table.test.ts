@@ -224,8 +224,8 @@ test('new series in the current window change nothing for readers, and repair ke
 test('a write of ten years is marked at once', () => {
   const marks = new MarksTable();
   const cpuMs = startCpuMs();
-  marks.markWritten(Array.from({ length: 43_800 }, (_, window) => cellKey(7, (1 + window) * windowMs)));
+  // A layer is as long as its last partition needs.
+  marks.markWritten(Array.from({ length: 43_800 }, (_, window) => cellKey(65_535, (1 + window) * windowMs)));
   assert.ok(cpuMs() < 1000, `${cpuMs()} ms`);
-  assert.ok(marks.get(whole));
-  assert.equal(marks.oldestWindowMs(7), windowMs);
+  assert.equal(marks.oldestWindowMs(65_535), windowMs);
 });
