@@ -97,7 +97,7 @@ export class SimAggregation {
       const range = { fromMs: reach.startMs - reach.beforeMs, toMs };
       const partitions = bitmapOf(disputed);
       const agreed = aggregatesDisputed || disputed.length === 0 ? undefined : partitions.map((bits) => ~bits);
-      const answers = await this.#read(range, { round: 'aggregate', surveyOf: this, partitions: agreed });
+      const answers = await this.#read(range, { round: 'aggregate', agreementOf: this, partitions: agreed });
       const united = disputed.length > 0 ? await this.#read(range, { partitions }) : [];
       this.#check(range, [
         ...answers,
@@ -116,7 +116,7 @@ export class SimAggregation {
 
   async #digests(asked: AskedDigests): Promise<ToldDigests[]> {
     const { round, partitions, sliceMs } = asked;
-    const told = (await this.#read(asked, { round, partitions, surveyOf: this })).map(
+    const told = (await this.#read(asked, { round, partitions, agreementOf: this })).map(
       ({ from, segments: all, samples }) => {
         const segments = this.#bugs.comparesOnlyOwners ? all.map((segment) => this.#ownedOf(from, segment)) : all;
         const slices = [...slicesOf(segments, sliceMs)];

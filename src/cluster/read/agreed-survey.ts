@@ -3,6 +3,7 @@
 import { TimbalaError } from '../../base/index.ts';
 import type { NodeName, StateHash } from '../contracts.ts';
 import type { Decisions } from '../decisions.ts';
+import type { SurveyAttempt } from './shared-survey.ts';
 import type { Survey } from './survey.ts';
 
 /** In this order. The last two may be left out or repeated. */
@@ -10,12 +11,6 @@ export type AgreementRound = 'compare' | 'compare again' | 'aggregate';
 
 export interface AgreedSurvey extends Survey {
   readonly suspects: ReadonlySet<NodeName>;
-}
-
-interface RoundAttempt {
-  readonly round: AgreementRound;
-  readonly isFirst: boolean;
-  readonly topologyHash: StateHash;
 }
 
 export class AgreedSurveys {
@@ -27,8 +22,13 @@ export class AgreedSurveys {
   }
 
   /** The survey for an attempt of a round of `agreement`. Throws READ_AGREEMENT_LOST. */
-  async get(agreement: object, attempt: RoundAttempt, make: () => Promise<AgreedSurvey>): Promise<AgreedSurvey> {
-    const { round, isFirst, topologyHash } = attempt;
+  async get(
+    agreement: object,
+    round: AgreementRound,
+    attempt: SurveyAttempt,
+    make: () => Promise<AgreedSurvey>,
+  ): Promise<AgreedSurvey> {
+    const { isFirst, topologyHash } = attempt;
     const kept = this.#kept.get(agreement);
     if (round !== 'compare' && isFirst && kept && this.#decisions.isAgreedUnder(kept.topologyHash, topologyHash))
       return kept.survey;

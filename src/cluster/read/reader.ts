@@ -3,7 +3,7 @@
 // partition is dropped or a node fails in between, there is a new plan (read-stream.ts). The first plan may rest on
 // recalled marks (survey.ts): members confirm them with their share of the read, or beside it if they have none.
 import type { ReadSegment } from '../../model/index.ts';
-import { errorMessage, hasCode, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
+import { errorMessage, hasCode, present, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
 import type { StepReach } from '../../promql/index.ts';
 import { type NodeName, type ReadSelection, type Scope, windowStartOf } from '../contracts.ts';
 import { replicasCount } from '../decisions.ts';
@@ -32,7 +32,7 @@ import {
   SourceSlow,
 } from './read-stream.ts';
 import { ReadServer } from './serve.ts';
-import { SharedSurvey, surveyedMsMax } from './shared-survey.ts';
+import { SharedSurvey, type SurveyAttempt, surveyedMsMax } from './shared-survey.ts';
 import { sharesOf } from './shares.ts';
 import { Stragglers } from './stragglers.ts';
 import { type Excluded, type Survey, Surveyor } from './survey.ts';
@@ -62,10 +62,12 @@ export interface ReadOptions {
    */
   readonly alone?: StepReach | undefined;
   /**
-   * The read is this round of the agreement that `surveyOf` stands for (plan-agreed.ts). `next` throws READ_AGREEMENT_LOST if it must
+   * The read is this round of an agreement (plan-agreed.ts). `next` throws READ_AGREEMENT_LOST if it must
    * begin again, and READ_NOT_SHARED if a partition has no owner that answers.
    */
   readonly round?: AgreementRound | undefined;
+  /** The same object for all its rounds. */
+  readonly agreementOf?: object | undefined;
   /** The format of what is wanted, if not all versions read it. `open` throws READ_FORMAT_UNKNOWN unless all members do. */
   readonly format?: string | undefined;
   /** Only these partitions are read, a bit each; undefined: all. */
@@ -185,35 +187,34 @@ export class ClusterReader {
   }
 
   /** The returned function makes or finds the survey for each attempt of one read. */
-  #surveyFor(
-    { fromMs, toMs }: ReadSelection,
-    { surveyOf, round, oneCopyOf, span }: ReadOptions,
-  ): (excluded: Excluded) => Promise<Surveyed> {
-    const maySkip = (name: NodeName): boolean => this.#maySkip(name);
+  #surveyFor(selection: ReadSelection, options: ReadOptions): (excluded: Excluded) => Promise<Surveyed> {
+    const { round, agreementOf } = options;
     let attemptsCount = 0;
+    return (excluded) => {
+      const attempt = { isFirst: attemptsCount++ === 0, excluded, topologyHash: this.#state.topology.hash };
+      const survey = (): Promise<Surveyed> => this.#survey(selection, options, attempt);
+      if (!round) return survey();
+      const withSuspects = async (): Promise<AgreedSurvey> => ({ ...(await survey()), suspects: this.#suspects() });
+      return this.#agreedSurveys.get(present(agreementOf, 'an agreement'), round, attempt, withSuspects);
+    };
+  }
+
+  async #survey(
+    { fromMs, toMs }: ReadSelection,
+    { surveyOf, oneCopyOf, span }: ReadOptions,
+    attempt: SurveyAttempt,
+  ): Promise<Surveyed> {
+    const terms = { excluded: attempt.excluded, maySkip: (name: NodeName) => this.#maySkip(name), span };
+    if (surveyOf) {
+      const shared = this.#sharedSurveys.get(surveyOf) ?? new SharedSurvey();
+      this.#sharedSurveys.set(surveyOf, shared);
+      return shared.get(attempt, () => this.#surveyor.survey(-surveyedMsMax, surveyedMsMax, terms));
+    }
     const recall = (): Survey | undefined =>
       oneCopyOf === undefined
         ? this.#surveyor.recall(fromMs, toMs)
         : this.#surveyor.recallOne(this.#state.topology.owners(oneCopyOf), this.#suspects());
-    const own = async (excluded: Excluded, isFirst: boolean): Promise<Survey> =>
-      (isFirst && recall()) || this.#surveyor.survey(fromMs, toMs, { excluded, maySkip, span });
-    if (!surveyOf) return (excluded) => own(excluded, attemptsCount++ === 0);
-    if (round) {
-      return (excluded) => {
-        const attempt = { round, isFirst: attemptsCount++ === 0, topologyHash: this.#state.topology.hash };
-        const make = async (): Promise<AgreedSurvey> => ({
-          ...(await own(excluded, attempt.isFirst)),
-          suspects: this.#suspects(),
-        });
-        return this.#agreedSurveys.get(surveyOf, attempt, make);
-      };
-    }
-    const shared = this.#sharedSurveys.get(surveyOf) ?? new SharedSurvey();
-    this.#sharedSurveys.set(surveyOf, shared);
-    return (excluded) =>
-      shared.get({ isFirst: attemptsCount++ === 0, excluded, topologyHash: this.#state.topology.hash }, () =>
-        this.#surveyor.survey(-surveyedMsMax, surveyedMsMax, { excluded, maySkip, span }),
-      );
+    return (attempt.isFirst && recall()) || this.#surveyor.survey(fromMs, toMs, terms);
   }
 
   async #confirm(name: NodeName, assumed: AssumedMarks, span: Span | undefined): Promise<void> {

@@ -9,6 +9,13 @@ export interface NumberedSurvey extends Survey {
   readonly surveyNumber: number;
 }
 
+/** The attempt of a read that needs a survey. */
+export interface SurveyAttempt {
+  readonly isFirst: boolean;
+  readonly excluded: Excluded;
+  readonly topologyHash: StateHash;
+}
+
 /** A shared survey covers all time. That costs little more: a member has marks in at most a few windows. */
 export const surveyedMsMax = Number.MAX_SAFE_INTEGER;
 
@@ -17,10 +24,7 @@ export class SharedSurvey {
   #surveysCount = 0;
 
   /** The survey for an attempt of a read. Only a first attempt reuses one: later ones follow a change that the survey does not show. */
-  async get(
-    attempt: { readonly isFirst: boolean; readonly excluded: Excluded; readonly topologyHash: StateHash },
-    make: () => Promise<Survey>,
-  ): Promise<NumberedSurvey> {
+  async get(attempt: SurveyAttempt, make: () => Promise<Survey>): Promise<NumberedSurvey> {
     const { isFirst, excluded, topologyHash } = attempt;
     if (isFirst && this.#kept?.topologyHash === topologyHash) return this.#kept.survey;
     const surveyNumber = ++this.#surveysCount;

@@ -59,7 +59,7 @@ export interface AggregationHost {
 
 interface Agreed {
   readonly agreement: Agreement;
-  readonly surveyId: number;
+  readonly agreementId: number;
   /** An estimate. */
   readonly seriesCount: number;
 }
@@ -110,12 +110,12 @@ export class OwnerAggregation {
     const { fromMs: startMs, toMs: endMs } = rangeOfSteps(reach);
     const [seriesCount = 0] = (await this.#host.estimate([{ matchers, startMs, endMs }], control)) ?? [];
     if (!isWorthAgreeing(seriesCount, { startMs, endMs })) return undefined;
-    const surveyId = this.#host.reads.newSurveyId();
+    const agreementId = this.#host.reads.newSurveyId();
     const counted = new CountedControl(control);
     try {
       return {
-        agreement: await agree(reach, (asked) => this.#digests(matchers, asked, surveyId, counted)),
-        surveyId,
+        agreement: await agree(reach, (asked) => this.#digests(matchers, asked, agreementId, counted)),
+        agreementId,
         seriesCount,
       };
     } finally {
@@ -126,14 +126,14 @@ export class OwnerAggregation {
   async #digests(
     matchers: readonly Matcher[],
     { fromMs, toMs, sliceMs, round, partitions }: AskedDigests,
-    surveyId: number,
+    agreementId: number,
     control: QueryControl,
   ): Promise<ToldDigests[]> {
     const { reads, reader } = this.#host;
     const request = { matchers, sliceMs };
     const { planned, own, others } = await reads.frames(
       { fromMs, toMs, wanted: encodeWanted({ kind: 'digests', request }) },
-      { round, surveyId, partitions, format: 'agreement', deadlineMs: deadlineMsOf(control) },
+      { round, agreementId, partitions, format: 'agreement', deadlineMs: deadlineMsOf(control) },
       control,
       (session, event, counted) => answerDigests(reader, session, request, event.own, counted),
     );
@@ -150,7 +150,7 @@ export class OwnerAggregation {
   ): Promise<FragmentAnswer | undefined> {
     const run = agreed.agreement.firstRun(request.reach);
     const partitions = run.disputed.length > 0 ? bitmapOf(run.disputed).map((bits) => ~bits) : undefined;
-    const terms = { round: 'aggregate', surveyId: agreed.surveyId, partitions } as const;
+    const terms = { round: 'aggregate', agreementId: agreed.agreementId, partitions } as const;
     const answer = await this.#ofOwners(request, run, terms, control);
     return (
       answer && { ...answer, frames: [...answer.frames, ...(await this.#ofSamples(request, run, agreed, control))] }

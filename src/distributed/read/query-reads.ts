@@ -82,7 +82,7 @@ export class QueryReads {
     return surveyId;
   }
 
-  /** Further reads that name no survey share one. */
+  /** Further reads share one survey. */
   shareSurvey(): void {
     this.#sharedSurveyId ??= this.newSurveyId();
   }

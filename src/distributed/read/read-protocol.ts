@@ -18,6 +18,8 @@ export interface ReadCall {
   readonly oneCopyOf?: number | undefined;
   /** Reads with the same id share a survey of the marks, until `forgetSurvey`. Unique on the channel. */
   readonly surveyId?: number | undefined;
+  /** Another such id, for the rounds of one agreement. */
+  readonly agreementId?: number | undefined;
 }
 
 export interface NextCall {

@@ -33,6 +33,8 @@ export class ReadService {
       { readonly call: ReadCall; readonly stream: ReadStream; readonly span: Span | undefined }
     >();
     const surveys = new Map<number, object>();
+    const objectOf = (id: number | undefined): object | undefined =>
+      id === undefined ? undefined : (surveys.get(id) ?? surveys.set(id, {}).get(id));
     const end = (readId: number): void => {
       const read = open.get(readId);
       open.delete(readId);
@@ -56,11 +58,9 @@ export class ReadService {
     // `Transferred` tells the channel which buffers to move. Callers see the plain types of ClusterReadHandlers.
     const handlers = {
       open: (call: ReadCall) => {
-        const { selection, surveyId } = call;
-        const surveyOf = surveyId === undefined ? undefined : (surveys.get(surveyId) ?? {});
-        if (surveyId !== undefined && surveyOf) surveys.set(surveyId, surveyOf);
+        const [surveyOf, agreementOf] = [call.surveyId, call.agreementId].map(objectOf);
         const span = this.#spansByCall.get(call.callId)?.begin('read the cluster');
-        const stream = this.#reads.open(selection, { ...call, surveyOf, span });
+        const stream = this.#reads.open(call.selection, { ...call, surveyOf, agreementOf, span });
         open.set(call.readId, { call, stream, span });
         this.#keep(call.callId, stream);
         return next(call);
