@@ -40,7 +40,8 @@ export class WideSite {
     }
     removeDirectory(join(directory, of.name));
     const room = new ServerRoom(t, join(directory, of.name));
-    const settings = { checkout: of.checkout, shiftMs: -((Date.now() - windowAgeMs) % windowMs) };
+    // With 2 GiB, eight members of release 0.5.0 refuse the panel of the last hour.
+    const settings = { checkout: of.checkout, memory: '8GiB', shiftMs: -((Date.now() - windowAgeMs) % windowMs) };
     const servers = size === 1 ? [await room.singleNode(settings)] : await room.cluster(settings, size);
     await startAll(servers, { files: () => ({ 'prometheus.yml': {} }) });
     const urls = servers.map(({ url }) => url);

@@ -25,6 +25,8 @@ export interface NodeSettings {
   readonly checkout: string;
   /** How far the nodes' clocks are ahead. */
   readonly shiftMs?: number;
+  /** As for `--memory`. */
+  readonly memory?: string;
   readonly extraArguments?: readonly string[];
   /** Options of Node.js. */
   readonly nodeOptions?: readonly string[];
@@ -170,7 +172,7 @@ export class ServerRoom {
     alertmanager: DayAlertmanager,
     ofMember: readonly string[],
   ): Promise<Server> {
-    const { checkout, shiftMs = 0, extraArguments = [], nodeOptions = [] } = settings;
+    const { checkout, shiftMs = 0, memory = '2GiB', extraArguments = [], nodeOptions = [] } = settings;
     const directory = this.#folderOf(name);
     const shifting = shiftMs === 0 ? [] : [`--import=${import.meta.resolve('./shifted-clock.mjs')}`];
     const launch = await timbalaLaunch(
@@ -179,7 +181,7 @@ export class ServerRoom {
         extraArguments: [
           `--config-file=${join(directory, 'prometheus.yml')}`,
           '--scrape=on',
-          '--memory=2GiB',
+          `--memory=${memory}`,
           ...ofMember,
           ...extraArguments,
         ],
