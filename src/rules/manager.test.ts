@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { SimClock } from '../../sim/clock.ts';
 import { SimWorld } from '../../sim/world.ts';
 import { TestLog } from '../../test/fixtures/server/node.ts';
-import { minuteMs, TimbalaError } from '../base/index.ts';
+import { minuteMs, onBug, TimbalaError } from '../base/index.ts';
 import { RuleManager } from './manager.ts';
 import { lastingFailures } from './report.ts';
 import { MemoryStorage } from './unit/memory-storage.ts';
@@ -84,4 +84,39 @@ test('a rule is a lasting failure from its third failed evaluation on, and until
   );
   follow('vector(1)');
   assert.equal(await failuresAfter(60), '');
+});
+
+test('a failed assertion is reported, and restarts only its group, which misses no slot', async (t) => {
+  const bugs: string[] = [];
+  using _ = onBug(({ message }) => bugs.push(message));
+  const world = new SimWorld(1);
+  const storage = new MemoryStorage(minuteMs);
+  const wrongRanks: number[] = [];
+  const manager = new RuleManager(() => ({
+    storage,
+    clock: world.clock,
+    log: new TestLog(),
+    duty: async () => ({ rank: wrongRanks.pop() ?? 0, areDead: [false] }),
+    notify: async () => 'taken',
+  }));
+  t.after(() => manager.stop());
+  const textOf = (name: string): string => `{name: ${name}, rules: [{record: ${name}, expr: vector(1)}]}`;
+  manager.follow(
+    ['a', 'b'].map((name) => ({ name: `rules/default/n/${name}`, text: textOf(name) })),
+    '',
+  );
+  await world.runSettledUntil(() => false, 3 * minuteMs);
+  wrongRanks.push(1);
+  await world.runSettledUntil(() => false, 3 * minuteMs);
+  assert.deepEqual(bugs, ['ASSERTION_FAILED: the rank of a node must be that of an owner']);
+  // This storage keeps no progress, so the group that has restarted evaluates one slot again.
+  const outcomes = Array.from(manager.runners.values(), ({ counts, failures }) => [
+    counts.slots,
+    counts.missed,
+    failures,
+  ]);
+  assert.deepEqual(outcomes.sort(), [
+    [7, 0, undefined],
+    [8, 0, undefined],
+  ]);
 });

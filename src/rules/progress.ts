@@ -20,9 +20,14 @@ export type SlotProgress =
   | { readonly stage: keyof typeof stages; readonly rank: number }
   | { readonly stage: 'done'; readonly durationMs: number };
 
+/** By slot, in time order. */
+export type GroupProgress = ReadonlyMap<number, SlotProgress>;
+
 /** Whether an owner has come to the end of the slot. */
-export const isStored = (entry: SlotProgress | undefined): boolean =>
-  entry !== undefined && (entry.stage === 'done' || stages[entry.stage] >= stages.early);
+export const isStored = (entry: SlotProgress): boolean => entry.stage === 'done' || stages[entry.stage] >= stages.early;
+
+export const newestStoredIn = (progress: GroupProgress): number | undefined =>
+  [...progress].findLast(([, entry]) => isStored(entry))?.[0];
 
 /** `beside`: samples that share the write. */
 export async function writeProgress(
@@ -70,14 +75,13 @@ export class Claims {
   }
 }
 
-/** By slot, in time order. */
 export async function readProgress(
   storage: RuleStorage,
   group: RuleGroup,
   fromMs: number,
   toMs: number,
   isOfOneCopy = false,
-): Promise<Map<number, SlotProgress>> {
+): Promise<GroupProgress> {
   const [samples = []] = await storage.read([{ labels: labelsOfGroup(slotName, group), fromMs, toMs, isOfOneCopy }]);
   return new Map(samples.map(({ timeMs, value }) => [timeMs, entryOf(value)]));
 }

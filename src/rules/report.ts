@@ -62,11 +62,11 @@ export function listedAlerts(runners: readonly GroupRunner[], lengthMax: number)
   return listed;
 }
 
-function ruleReport(rule: Rule, { group, evaluator, trouble }: GroupRunner, terms: ReportTerms): ShownRule {
+function ruleReport(rule: Rule, { group, evaluator, failures }: GroupRunner, terms: ReportTerms): ShownRule {
   const outcome = evaluator.outcomeOf(rule);
   const active = evaluator.activeAlertsOf(rule);
   const isRefused = active.length > 0 && terms.hasRefused?.(group.tenant, rule.name);
-  const lastError = trouble || outcome?.error || (isRefused ? refusedText : '');
+  const lastError = failures?.reason || outcome?.error || (isRefused ? refusedText : '');
   const warning = terms.warnings?.get(rule);
   const common = {
     name: rule.name,
@@ -113,15 +113,15 @@ const lastingMsMin = 30 * secondMs;
 
 /** A sentence about the rules that keep failing on this node, if there are any. */
 export function lastingFailures(runners: readonly GroupRunner[], nowMs: number): string[] {
-  const failing = runners.flatMap(({ group, evaluator, trouble, troubleSinceMs }) => {
+  const failing = runners.flatMap(({ group, evaluator, failures }) => {
     const lastingMs = Math.max(lastingMsMin, (failuresCountMin - 1) * group.intervalMs);
     return group.rules.flatMap((rule) => {
       const { error = '', slotMs = 0, failingSinceMs = slotMs } = evaluator.outcomeOf(rule) ?? {};
       // The last evaluation of a member that has stood in for another one may be long ago.
       const isRecent = nowMs - slotMs <= lastingMs + group.queryOffsetMs;
-      const lasts = trouble ? nowMs - troubleSinceMs >= lastingMs : isRecent && slotMs - failingSinceMs >= lastingMs;
+      const lasts = failures ? nowMs - failures.sinceMs >= lastingMs : isRecent && slotMs - failingSinceMs >= lastingMs;
       return lasts
-        ? `${JSON.stringify(rule.name)} in the group ${JSON.stringify(group.group)}: ${trouble || error}`
+        ? `${JSON.stringify(rule.name)} in the group ${JSON.stringify(group.group)}: ${failures?.reason ?? error}`
         : [];
     });
   });

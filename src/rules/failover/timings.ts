@@ -1,0 +1,57 @@
+// Every duration in the failover of rules, with its reason. docs/failover.md explains how they work together.
+import { dayMs, minuteMs, secondMs } from '../../base/index.ts';
+
+/** The time between the turns of two owners. All three have had theirs after half an interval, and no failover takes long. */
+export const turnMsOf = (intervalMs: number): number => Math.min(intervalMs / 4, 10 * secondMs);
+
+/** An owner that waits for another reads the progress this often, so that it soon notices a claim that was given up. */
+export const pollMsOf = (intervalMs: number): number => Math.min(turnMsOf(intervalMs), 2 * secondMs);
+
+/** A runner wakes at least this often, because the wall clock and the owners may change while it sleeps. */
+export const sleepMsMax = 30 * secondMs;
+
+/** How often a runner renews its claim. A claim then survives several writes that are slow. */
+export const heartbeatMs = 10 * secondMs;
+
+/** A longer time between two heartbeats means that a whole one was left out, so the process was paused. */
+export const pauseMsMin = 2 * heartbeatMs;
+
+/** The first owner needs no claim for this long after a slot. The rest of its turn is enough to store one. */
+export const unclaimedMsOf = (intervalMs: number): number => turnMsOf(intervalMs) / 8;
+
+/**
+ * How long after its slot a claim counts. It must last until a heartbeat has claimed the next slot. With two minutes instead of one, an
+ * alert that was last sent two minutes earlier could expire in Alertmanager.
+ */
+export const claimValidMsOf = (intervalMs: number): number => Math.max(minuteMs, intervalMs + 2 * heartbeatMs);
+
+/** A longer evaluation renews no claim, so the next owner steps in. If the group has only become slow, that costs one evaluation. */
+export const overdueMsOf = (intervalMs: number, usualMs: number): number =>
+  Math.max(minuteMs, 2 * intervalMs, 3 * usualMs);
+
+/** Longer work is stuck. Its alerts are no longer resent, so that a watchdog alert expires and tells the operator. */
+export const stuckMsOf = (intervalMs: number): number => Math.max(10 * minuteMs, 6 * intervalMs);
+
+/** A gap of up to this length is no outage: a failover takes that long, and the default query offset covers it. */
+export const outageMsMin = 30 * secondMs;
+
+/** How much further back a runner looks if it finds no recent progress. An outage over a weekend then differs from a new group. */
+export const longOutageMs = 2 * dayMs;
+
+/** Alerts that have ended go on firing during a recovery, so even the longest outage delays their end by no more than this. */
+export const recoveryMsMax = 10 * minuteMs;
+
+/** A sender that sends three times as fast as it scrapes has caught up after half of the outage. */
+export const holdMsOf = (outageMs: number): number => Math.min(outageMs, recoveryMsMax) / 2;
+
+/** A sender that sends only one and a half times as fast needs twice the outage. */
+export const recoveryMsOf = (outageMs: number): number => Math.min(recoveryMsMax, 2 * outageMs);
+
+/** The length of a recovery that another owner has begun. The progress may not show the outage, so this covers one of over two minutes. */
+export const sharedRecoveryMs = 270 * secondMs;
+
+/** Each owner leaves missed slots to each living owner before it for this long, which is usually enough to evaluate them all. */
+export const catchUpTurnMs = minuteMs;
+
+/** How long missed slots wait for the groups whose results they read. Those may be in a recovery, or may never come to these slots. */
+export const sourcesWaitMs = recoveryMsMax;
