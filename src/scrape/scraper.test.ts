@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WrittenSample } from '../../sim/scrape/written.ts';
-import { dayMs, gib, hashText, mib, minuteMs, TimbalaError } from '../base/index.ts';
+import { dayMs, gib, hashText, mib, minuteMs, onBug, TimbalaError } from '../base/index.ts';
 import { sleep } from '../ports/index.ts';
 import { planMemory } from '../server/memory-plan.ts';
 import type { MetricMetadata } from '../wire/index.ts';
@@ -405,4 +405,17 @@ test('a member that stops goes on scraping until one that has just restarted can
     const lastMs = Math.max(...bench.stored.map(({ timeMs }) => timeMs)) - stopMs;
     assert.ok(life === 'new' ? lastMs > 5000 && lastMs < 8000 : lastMs <= 0, `${life}: ${lastMs}`);
   }
+});
+
+test('a failed assertion is reported, and costs one slot of one target', async () => {
+  const bugs: string[] = [];
+  using _ = onBug(({ message }) => bugs.push(message));
+  const bench = new ScrapeBench();
+  bench.answerOf = () => 'm 1\nending 1\n';
+  await bench.run(minuteMs, fixed('a', 'b'));
+  for (const run of bench.scraper.runs.values()) if (run.target.url.host === 'a') run.last = undefined;
+  bench.answerOf = (host) => (host === 'a' ? 'm 1\n' : 'm 1\nending 1\n');
+  await bench.run(minuteMs);
+  assert.deepEqual(bugs, ['ASSERTION_FAILED: a layout must belong to a scrape']);
+  assert.deepEqual([bench.up('a').length, bench.up('b').length, bench.marked], [11, 12, ['ending']]);
 });

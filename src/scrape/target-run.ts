@@ -1,12 +1,8 @@
-// The life of one target on one node: slot after slot, until it is gone and its series are marked. Every member has a run for every
-// target, but only one that scrapes holds a layout.
+// The life of one target on one node: slot after slot, until it has ended and its series are marked. Every member has a run for every
+// target, but only one that scrapes holds a layout. sharing/turns.ts decides who scrapes, and staleness.ts who marks.
 //
-// A stale marker says that a scrape has missed a series. It lies at the time of that slot, so it loses against the value of any member
-// that saw otherwise. A handover and a shutdown mark no living series.
-//
-// Twins are targets with the same labels, such as a pod before and after it got another address. They write the same series in other
-// slots. So one that ends marks only what the others lack, and does that in one of their slots.
-import { minuteMs } from '../base/index.ts';
+// A failed assertion costs one slot of this target. The run forgets what it knows, and goes on as after a start of the node.
+import { assert, AssertionFailure, reportIfBug } from '../base/index.ts';
 import type { Clock } from '../ports/index.ts';
 import type { ScrapeOutbox } from './outbox.ts';
 import { type ScrapeReader, noLayout, type ScrapeResult } from './reading/scrape-reader.ts';
@@ -15,11 +11,19 @@ import type { RoomHolder, SharedRoom } from './reading/room.ts';
 import { SlotDuty } from './sharing/duty.ts';
 import { TargetSlots } from './sharing/slots.ts';
 import type { ScrapeTeam } from './sharing/team.ts';
+import { introductionMsOf, slotAheadMsMaxOf } from './sharing/timings.ts';
+import { isDiscarded, type RequestTiming, timingOf } from './sharing/turns.ts';
+import {
+  afterAbsence,
+  endingOf,
+  isContinued,
+  type KnownScrapes,
+  knownSlotsOf,
+  knowsSeriesAt,
+  type TargetPresence,
+} from './staleness.ts';
 import { lookBackMs, type StoredScrapes } from './stored-scrapes.ts';
 import type { ScrapeTarget } from './target.ts';
-
-/** If the clock is set back by less, scraping waits for it: newer values at older times would make counters fall. */
-const setBackMsMax = 5 * minuteMs;
 
 export interface RunContext {
   readonly clock: Clock;
@@ -43,10 +47,12 @@ export interface LastScrape extends Pick<ScrapeResult, 'failure' | 'samplesCount
   refused: { readonly slotMs: number; readonly reasons: readonly string[] } | undefined;
 }
 
+const discovered: TargetPresence = { state: 'discovered' };
+
 export class TargetRun {
   /** Is replaced when the settings of its job change. */
   target: ScrapeTarget;
-  /** Its discovery has lost it. It may still come back. */
+  /** Its discovery has lost it. The run notices that at the next slot. */
   isGone = false;
   /** Its job has a twin of it on this node, so both are meant to be scraped. */
   hasTwinInJob = false;
@@ -57,13 +63,14 @@ export class TargetRun {
   layout = noLayout;
   /** From this time on, no twin writes its series, on this member or another. */
   aloneSinceMs: number;
+  duty: SlotDuty;
   readonly slots: TargetSlots;
-  readonly duty: SlotDuty;
   readonly #context: RunContext;
   readonly #layoutHolder: RoomHolder = { abort: () => (this.layout = noLayout) };
-  /** Monotonic. */
-  #foundMs = -Infinity;
-  #wasCutShort = false;
+  #presence = discovered;
+  /** When its discovery has last found it, by the monotonic clock. */
+  #foundMs: number;
+  #lastTiming: RequestTiming = 'fair';
   /** Resolves when the last scrape is stored; never if it is dropped. */
   #written = Promise.resolve();
 
@@ -73,82 +80,126 @@ export class TargetRun {
     this.slots = new TargetSlots(target);
     this.duty = new SlotDuty(context.team, this.slots);
     this.aloneSinceMs = context.team.clock.nowMs();
+    this.#foundMs = context.clock.monotonicMs();
   }
 
-  /** Another member has already discovered its next address. */
-  get #isReplaced(): boolean {
-    return this.#context.team.heardClaims.hasReplaced(this.target, this.#foundMs);
+  get #known(): KnownScrapes {
+    const own = this.layout === noLayout ? undefined : this.last;
+    return { own, other: this.duty.stored, isAlone: this.#context.team.isAlone };
+  }
+
+  get #livingTwins(): TargetRun[] {
+    return this.#context.twinsOf(this).filter(({ isGone }) => !isGone);
   }
 
   /** Its discovery has found it, for the first time or again. */
   noteFound(): void {
     this.#foundMs = this.#context.clock.monotonicMs();
-    this.#claim();
+    this.#claimLabels();
   }
 
-  #claim(): void {
+  /** Stops the members that still have an older address with these labels (sharing/claims.ts). */
+  #claimLabels(): void {
     if (!this.isGone && !this.hasTwinInJob) this.#context.team.claim(this.target, this.#foundMs);
   }
 
-  /** Resolves when the target is gone for good, or the node stops. */
+  /** Resolves when the target has ended, or the node stops. */
   async live(): Promise<void> {
-    const { team, counts } = this.#context;
-    const { slots } = this;
-    const { intervalMs } = slots;
-    // The members must first hear of each other.
-    let slotMs = slots.from(team.clock.nowMs() + (team.isAlone ? 0 : 1.5 * slots.turnMs));
-    let goneMs: number | undefined;
+    const { team } = this.#context;
+    const { intervalMs } = this.slots;
+    let slotMs = this.slots.from(team.clock.nowMs() + (team.isAlone ? 0 : introductionMsOf(intervalMs)));
     team.note(this.target, 'ready', slotMs);
-    for (; ; slotMs = Math.max(slotMs + intervalMs, slots.from(team.clock.nowMs() - intervalMs))) {
-      for (let nowMs = team.clock.nowMs(); nowMs < slotMs; nowMs = team.clock.nowMs()) {
-        if (slotMs - nowMs > 2 * intervalMs + setBackMsMax) slotMs = slots.from(nowMs);
-        await team.clock.until(slotMs);
-      }
+    while (this.#presence.state !== 'ended') {
+      slotMs = await this.#waitFor(slotMs);
       if (this.#context.isStopping) return;
-      if (this.isGone) {
-        // Each member discovers for itself, so another may still have it.
-        goneMs = Math.min(slotMs, Math.max(goneMs ?? slotMs, this.duty.stored.slotMs + intervalMs));
-        // After a restart, it may go before this node has had a slot of it.
-        this.duty.rank ??= team.rankOf(this.target);
-        if (slotMs > goneMs + (this.duty.rank ?? 0) * intervalMs) return this.#end(goneMs);
-        continue;
+      try {
+        if (this.isGone) this.#passAbsent(slotMs);
+        else await this.#attend(slotMs);
+      } catch (error) {
+        reportIfBug(error);
+        this.#restartAfter(error);
       }
-      goneMs = undefined;
-      let verdict = await this.duty.decide(this.target, slotMs);
-      if (this.#isReplaced) verdict = 'leave';
-      if (verdict === 'missed') counts.missed++;
-      else if (verdict === 'scrape' && !this.#context.isStopping) await this.#scrape(slotMs);
-      else if (this.last && slotMs > this.last.slotMs + intervalMs) void this.#handOver(this.last);
+      // After a pause, only the newest slot that has passed can still be scraped.
+      slotMs = Math.max(slotMs + intervalMs, this.slots.from(team.clock.nowMs() - intervalMs));
+    }
+  }
+
+  /** Resolves to the slot when it has come. That is an earlier one if the clock was set far back. */
+  async #waitFor(plannedMs: number): Promise<number> {
+    const { clock } = this.#context.team;
+    let slotMs = plannedMs;
+    for (let nowMs = clock.nowMs(); nowMs < slotMs; nowMs = clock.nowMs()) {
+      if (slotMs - nowMs > slotAheadMsMaxOf(this.slots.intervalMs)) slotMs = this.slots.from(nowMs);
+      await clock.until(slotMs);
+    }
+    return slotMs;
+  }
+
+  /** Any other error ends the worker, because it may have left the reader of all targets in a wrong state. */
+  #restartAfter(error: unknown): void {
+    if (!(error instanceof AssertionFailure)) throw error;
+    this.#forgetScrape();
+    this.duty = new SlotDuty(this.#context.team, this.slots);
+  }
+
+  /** Storage may take minutes to say which series need markers, and the slots must go on meanwhile. */
+  #inBackground(marking: Promise<void>): void {
+    marking.catch((error: unknown) => {
+      reportIfBug(error);
+      if (!(error instanceof AssertionFailure)) throw error;
+    });
+  }
+
+  async #attend(slotMs: number): Promise<void> {
+    const { team, counts } = this.#context;
+    this.#presence = discovered;
+    const byTurn = await this.duty.decide(this.target, slotMs);
+    const hasMoved = team.heardClaims.hasReplaced(this.target, this.#foundMs);
+    switch (hasMoved || this.#context.isStopping ? 'leave' : byTurn) {
+      case 'scrape':
+        return this.#scrape(slotMs);
+      case 'missed':
+        counts.missed++;
+        return;
+      case 'leave':
+        // The handover waits for the second slot without a scrape, because by then another member has stored the first.
+        if (this.last && slotMs > this.last.slotMs + this.slots.intervalMs)
+          this.#inBackground(this.#handOver(this.last));
     }
   }
 
   /** The next scraper may never have heard of this node's last scrape, as in a split. It then can't mark what only this node has seen. */
-  async #handOver({ slotMs, seriesHash }: LastScrape): Promise<void> {
+  async #handOver(last: LastScrape): Promise<void> {
     const { outbox, stored } = this.#context;
-    this.#forget();
-    if (this.duty.stored.slotMs > slotMs && this.duty.stored.seriesHash === seriesHash) return;
+    this.#forgetScrape();
+    if (isContinued(last, this.duty.stored)) return;
     await this.#written;
-    outbox.send(this.target.tenant, await stored.markersAfter(this.target, slotMs));
+    outbox.send(this.target.tenant, await stored.markersAfter(this.target, last.slotMs));
   }
 
-  #forget(): void {
+  #forgetScrape(): void {
     this.#context.rooms.layouts.release(this.#layoutHolder);
     this.layout = noLayout;
     this.last = undefined;
   }
 
   async #scrape(slotMs: number): Promise<void> {
+    assert(this.layout === noLayout || this.last, 'a layout must belong to a scrape');
     const { rooms, counts, reader } = this.#context;
     const request = new ScrapeRequest(this.target, rooms.answers);
+    request.failure = this.refusal;
     counts.underWay++;
     try {
-      if (!(await this.#request(request, slotMs))) return;
+      if (!this.refusal && (await this.#send(request, slotMs)) === 'discard') return;
       const { layout } = this;
       const holder = this.#layoutHolder;
       const admit = (bytes: number): void => rooms.layouts.take(holder, bytes - rooms.layouts.heldBy(holder));
       const result = await reader.read({ request, layout, admit, timeMs: this.slots.timeOf(slotMs) });
       // A scrape that has failed may have forgotten its series.
       admit(Math.min(result.layout.length, rooms.layouts.heldBy(holder)));
+      // The reader has marked the series of the old layout that the answer lacks. After a takeover, there may be others.
+      if (!knowsSeriesAt(this.#known, slotMs - this.slots.intervalMs, result.seriesHash))
+        this.#inBackground(this.#markFromStorage(slotMs, result.layout, result.seriesHash));
       this.#store(request, slotMs, result);
     } finally {
       request.release();
@@ -156,25 +207,41 @@ export class TargetRun {
     }
   }
 
-  /** Resolves to whether its outcome is to be stored. */
-  async #request(request: ScrapeRequest, slotMs: number): Promise<boolean> {
+  async #send(request: ScrapeRequest, slotMs: number): Promise<'store' | 'discard'> {
     const { clock, team, outbox, counts } = this.#context;
     const { target } = request;
-    request.failure = this.refusal;
-    if (this.refusal) return true;
+    const { timeoutMs } = target;
     const leftMs = Math.floor(this.slots.endOf(slotMs) - team.clock.nowMs());
-    const { stalledMs } = team;
-    await request.send(clock, Math.min(target.timeoutMs, leftMs), () => {
+    const stalledBeforeMs = team.stalledMs;
+    await request.send(clock, Math.min(timeoutMs, leftMs), () => {
       this.duty.noteReached(slotMs);
+      // A member that can't store says nothing, so that the next owner scrapes too.
       if (!outbox.failureOf(target.tenant)) team.note(target, 'begun', slotMs);
     });
-    // A target is not down because this node began late, or stood still. But the second time, the gap would hide one that is.
-    const isCutShort = request.isTimedOut && request.durationMs - (team.stalledMs - stalledMs) < 0.9 * target.timeoutMs;
-    const isVoid = request.isTimedOut ? isCutShort && !this.#wasCutShort : request.durationMs > leftMs;
-    this.#wasCutShort = isCutShort;
-    if (isVoid && this.duty.stored.slotMs !== slotMs) counts.missed++;
-    if (isVoid) return false;
-    return request.isSent || !request.failure || this.duty.confirmDown(target, slotMs, () => this.#context.isStopping);
+    const { isTimedOut, durationMs } = request;
+    const previous = this.#lastTiming;
+    this.#lastTiming = timingOf({
+      isTimedOut,
+      durationMs,
+      stalledMs: team.stalledMs - stalledBeforeMs,
+      timeoutMs,
+      leftMs,
+    });
+    if (isDiscarded(this.#lastTiming, previous)) {
+      if (this.duty.stored?.slotMs !== slotMs) counts.missed++;
+      return 'discard';
+    }
+    // A target that was reached would fail for any other member too.
+    if (request.isSent || !request.failure) return 'store';
+    return (await this.duty.confirmDown(target, slotMs, () => this.#context.isStopping)) ? 'store' : 'discard';
+  }
+
+  async #markFromStorage(slotMs: number, layout: Uint8Array, seriesHash: number): Promise<void> {
+    const { outbox, stored, twinsOf } = this.#context;
+    const { target } = this;
+    const twins = twinsOf(this).map((twin) => twin.target);
+    const timesMs = knownSlotsOf(this.#known, seriesHash).map((knownMs) => this.slots.timeOf(knownMs));
+    outbox.send(target.tenant, await stored.markersFor(target, slotMs, { layout, timesMs }, twins));
   }
 
   #store(
@@ -182,12 +249,7 @@ export class TargetRun {
     slotMs: number,
     { batch, layout, ...outcome }: ScrapeResult,
   ): void {
-    const { team, outbox, stored, counts, twinsOf } = this.#context;
-    if (!this.#knowsSlot(slotMs - target.intervalMs, outcome.seriesHash)) {
-      const twins = twinsOf(this).map((twin) => twin.target);
-      const known = { layout, timesMs: this.#knownTimes(outcome.seriesHash) };
-      void stored.markersFor(target, slotMs, known, twins).then((markers) => outbox.send(target.tenant, markers));
-    }
+    const { team, outbox, counts } = this.#context;
     // As in Prometheus, a target that is down keeps the metadata of its last answer.
     const descriptionKey = outcome.descriptionKey || (this.last?.descriptionKey ?? '');
     const behindMs = slotMs - dateMs;
@@ -197,7 +259,7 @@ export class TargetRun {
     counts[outcome.failure ? 'down' : 'up']++;
     counts.samples += outcome.failure ? 0 : outcome.samplesCount;
     counts.takeovers += Number(this.duty.rank !== 0);
-    if (!outcome.failure) this.#claim();
+    if (!outcome.failure) this.#claimLabels();
     const written = Promise.withResolvers<void>();
     this.#written = written.promise;
     outbox.send(target.tenant, batch, {
@@ -210,63 +272,64 @@ export class TargetRun {
     });
   }
 
-  /** Whether each series of an earlier slot is in the old layout, or in the new answer. */
-  #knowsSlot(slotMs: number, seriesHash: number | undefined): boolean {
-    const { stored } = this.duty;
-    const own = this.layout === noLayout ? undefined : this.last;
-    if (stored.slotMs === slotMs) return stored.seriesHash === seriesHash || stored.seriesHash === own?.seriesHash;
-    return own !== undefined && (own.slotMs === slotMs || this.#context.team.isAlone);
-  }
-
-  /** The scrapes that need not be read back after missed slots. Reading them would add to the overload that caused the gap. */
-  #knownTimes(seriesHash: number | undefined): number[] {
-    return [this.last?.slotMs ?? -Infinity, this.duty.stored.slotMs]
-      .filter((slotMs) => this.#knowsSlot(slotMs, seriesHash))
-      .map((slotMs) => this.slots.timeOf(slotMs));
+  #passAbsent(slotMs: number): void {
+    const { duty, slots } = this;
+    // After a restart, the target may go before this node has had a slot of it.
+    duty.rank ??= this.#context.team.rankOf(this.target);
+    const slot = { slotMs, intervalMs: slots.intervalMs, rank: duty.rank, storedMs: duty.stored?.slotMs };
+    this.#presence = afterAbsence(this.#presence, slot);
+    if (this.#presence.state === 'ended') this.#end(this.#presence.goneMs);
   }
 
   #end(goneMs: number): void {
     const { team, twinsOf } = this.#context;
-    const { rank, endedMs, stored } = this.duty;
-    // Another member's markers may lack series that only this one has seen.
-    const isOwed = this.last !== undefined || (rank !== undefined && endedMs <= stored.slotMs);
-    // Other members may learn much later that it is gone.
+    // Other members may learn much later that the target is gone, and go on writing the series of its twins until then.
     for (const twin of twinsOf(this)) twin.aloneSinceMs = team.clock.nowMs() + (team.isAlone ? 0 : lookBackMs);
-    const isLayoutEnough = this.#knowsSlot(goneMs - this.slots.intervalMs, undefined);
-    // A new interval replaces every target of a job. Nearly all keep their series, and storage need not be asked about those.
-    const hasSameSeries = ({ isGone, last, duty }: TargetRun): boolean =>
-      !isGone && (last ?? duty.stored).seriesHash === this.last?.seriesHash;
-    if (isLayoutEnough && this.last && twinsOf(this).some(hasSameSeries)) team.note(this.target, 'ended', goneMs);
-    else if (isOwed) void this.#markAll(goneMs, this.layout, isLayoutEnough);
-    this.#forget();
+    const ending = endingOf({
+      known: this.#known,
+      lastSlotMs: goneMs - this.slots.intervalMs,
+      hasScraped: this.last !== undefined,
+      isOwner: this.duty.rank !== undefined,
+      endedMs: this.duty.endedMs,
+      twinHashes: this.#livingTwins.flatMap(({ last, duty }) => (last ?? duty.stored)?.seriesHash ?? []),
+    });
+    if (ending === 'continued-by-twin') team.note(this.target, 'ended', goneMs);
+    if (ending === 'mark') this.#inBackground(this.#markAll(goneMs, this.#known, this.layout));
+    this.#forgetScrape();
   }
 
-  async #markAll(goneMs: number, layout: Uint8Array, isLayoutEnough: boolean): Promise<void> {
+  /** With twins, the markers lie in one of their slots. There they lose against the twin's values, and leave no gap in a living series. */
+  async #markAll(goneMs: number, known: KnownScrapes, layout: Uint8Array): Promise<void> {
     const { team, outbox, stored } = this.#context;
-    const { target } = this;
-    const endMs = this.slots.timeOf(goneMs);
-    const knownMs = this.#knownTimes(undefined);
-    const lastMs = team.isAlone && isLayoutEnough ? -Infinity : await stored.lastTime(target, team.clock.nowMs());
-    // A member that has lost the whole job gets no notes about it.
-    if (lastMs >= endMs) return;
-    const twinsMs = await this.#timesOfTwins(endMs - target.intervalMs);
+    const { target, slots } = this;
+    const endMs = slots.timeOf(goneMs);
+    const isLayoutEnough = knowsSeriesAt(known, goneMs - slots.intervalMs);
+    const unknownMs: number[] = [];
+    if (!known.isAlone || !isLayoutEnough) {
+      const lastMs = await stored.lastTime(target, team.clock.nowMs());
+      // A member that has lost the whole job gets no notes about it, so only storage shows that others still scrape the target.
+      if (lastMs >= endMs) return;
+      const isLastKnown = isLayoutEnough || knownSlotsOf(known).some((slotMs) => slots.timeOf(slotMs) === lastMs);
+      if (!isLastKnown) unknownMs.push(lastMs);
+    }
+    const twinsMs = await this.#timesOfTwins(endMs - slots.intervalMs);
     if (!twinsMs) return;
     const timeMs = twinsMs.length > 0 ? Math.max(...twinsMs) : endMs;
-    const ended = { layout, timesMs: isLayoutEnough || knownMs.includes(lastMs) ? [] : [lastMs] };
-    const markers = await stored.markers(target, ended, { timesMs: twinsMs }, timeMs);
+    const markers = await stored.markers(target, { layout, timesMs: unknownMs }, { timesMs: twinsMs }, timeMs);
     outbox.send(target.tenant, markers, { onStored: () => team.note(target, 'ended', goneMs) });
   }
 
   /** Waits until each twin that is not gone has stored a later scrape. Undefined if markers no longer matter by then. */
   async #timesOfTwins(afterMs: number): Promise<number[] | undefined> {
-    const { team, stored, twinsOf } = this.#context;
+    const { team, stored } = this.#context;
     for (;;) {
       const nowMs = team.clock.nowMs();
-      const twins = twinsOf(this).filter(({ isGone }) => !isGone);
+      const twins = this.#livingTwins;
       const timesMs = await Promise.all(twins.map(({ target }) => stored.lastTime(target, nowMs)));
       const late = twins.find((_, index) => (timesMs[index] ?? 0) <= afterMs);
       if (!late) return timesMs;
       if (nowMs > afterMs + lookBackMs || this.#context.isStopping) return undefined;
+      // A scrape is usually stored within a turn of its slot.
       await team.clock.until(late.slots.from(nowMs) + late.slots.turnMs);
     }
   }

@@ -1,13 +1,10 @@
 // When a target is due. A sample has the time of its slot, whichever member scrapes it and however late, so two scrapes of one slot give
 // one sample. All members must compute the same slots, also those of other versions.
-import { secondMs } from '../../base/index.ts';
 import type { ScrapeTarget } from '../target.ts';
+import { turnMsOf } from './timings.ts';
 
 /** Scrapes begin together, four times a second, because they then share a write and a sync. */
 const gridMsUsual = 250;
-
-/** How long an owner waits for the one before it. */
-export const turnMsOf = (intervalMs: number): number => Math.min(2 * secondMs, intervalMs / 5);
 
 export class TargetSlots {
   readonly intervalMs: number;

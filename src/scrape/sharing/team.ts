@@ -6,12 +6,10 @@ import { randomHex, type Timer, untilTickMs } from '../../ports/index.ts';
 import type { ScrapePorts, ScrapeTopology } from '../contracts.ts';
 import { loopbackHost, type ScrapeTarget } from '../target.ts';
 import { type Claim, claimOf, HeardClaims } from './claims.ts';
-import { turnMsOf } from './slots.ts';
 import { TeamClock } from './team-clock.ts';
+import { beatMsOf, coveringMsOf, silenceMsOf } from './timings.ts';
 
 const ownersCount = 3;
-/** A member that is not heard for so many turns owns nothing. */
-const silentTurns = 2;
 /** A timer that is later than this shows that the thread has stood still. */
 const stallMsMin = 100;
 
@@ -19,11 +17,9 @@ const stallMsMin = 100;
  * `ready`: it has just found the target, and begins with this slot. `begun`: it has reached the target. `stored`: with the hash of the
  * series. `failed`: it has not stored what it had begun. `ended`: it has marked the series of a target that is gone.
  */
-export type SlotNote = readonly [
-  state: 'ready' | 'begun' | 'stored' | 'failed' | 'ended',
-  slotMs: number,
-  seriesHash?: number,
-];
+export type SlotNote =
+  | readonly [state: 'ready' | 'begun' | 'failed' | 'ended', slotMs: number]
+  | readonly [state: 'stored', slotMs: number, seriesHash: number];
 
 export interface MemberBrief {
   /** Each with a digest of its targets. */
@@ -51,9 +47,6 @@ type Ports = Pick<ScrapePorts, 'clock' | 'log' | 'members' | 'random'>;
 
 const hostOf = (member: string): string => member.replace(loopbackHost, 'localhost').replace(/:\d+$/, '');
 
-/** A member that starts leaves out one and a half turns, and the last owner steps in after two more. The rest is a margin. */
-const coveringTurns = 3.75;
-
 export class ScrapeTeam {
   readonly clock: TeamClock;
   readonly heardClaims: HeardClaims;
@@ -72,7 +65,7 @@ export class ScrapeTeam {
   /** The targets to claim with the next message, and when this node found each. */
   readonly #claimed = new Map<ScrapeTarget, number>();
   #topology: ScrapeTopology = { hash: '', self: '', orders: [] };
-  #beatMs = turnMsOf(Infinity) / 2;
+  #beatMs = beatMsOf(Infinity);
   #announced = '';
   #timer: Timer | undefined;
   #dueMs = Infinity;
@@ -114,7 +107,7 @@ export class ScrapeTeam {
 
   /** For how long this node may still have to step in for a member that has restarted, at a target with this interval. */
   coveringMs(intervalMs: number): number {
-    return this.#restartMs + coveringTurns * turnMsOf(intervalMs) - this.#ports.clock.monotonicMs();
+    return this.#restartMs + coveringMsOf(intervalMs) - this.#ports.clock.monotonicMs();
   }
 
   /** Learns the members and their time. Never rejects. */
@@ -135,7 +128,7 @@ export class ScrapeTeam {
 
   /** To be called after each update of the targets. Most updates of a busy discovery change none, and those cost no message. */
   announce(shortestIntervalMs: number): void {
-    this.#beatMs = turnMsOf(shortestIntervalMs) / 2;
+    this.#beatMs = beatMsOf(shortestIntervalMs);
     const announced = JSON.stringify([this.#topology.hash, this.#beatMs, this.#listener.brief().jobs]);
     if (announced === this.#announced) return;
     this.#announced = announced;
@@ -230,7 +223,7 @@ export class ScrapeTeam {
   }
 
   #responding(target: ScrapeTarget, candidates = this.#candidates(target)): string[] {
-    return candidates.filter((name) => this.silentMs(name) < silentTurns * turnMsOf(target.intervalMs));
+    return candidates.filter((name) => this.silentMs(name) < silenceMsOf(target.intervalMs));
   }
 
   /** The first one scrapes, and the others step in. */
