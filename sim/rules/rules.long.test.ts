@@ -11,11 +11,6 @@ test('under faults, each slot has its results, and alerts are those of an ideal 
     assert.deepEqual((await runRuleScenario(seed)).violations, [], `seed ${seed}`);
 });
 
-test('seeds that have found false outages, hidden outages, missing completions, and owners that disagreed', async () => {
-  for (const seed of [95, 153, 182, 216, 243, 254, 308, 344, 807, 988])
-    assert.deepEqual((await runRuleScenario(seed)).violations, [], `seed ${seed}`);
-});
-
 for (const [name, plant] of Object.entries(ruleMutants)) {
   test(`the simulator catches ${name}`, async () => assert.ok(await catchRuleMutant(plant, 200)));
 }

@@ -21,7 +21,7 @@ import { silentLog } from '../silent-log.ts';
 /** A bug, planted between the rules and their node. */
 export interface RulePlant {
   readonly storage?: (storage: RuleStorage) => RuleStorage;
-  readonly ports?: (ports: RulePorts) => RulePorts;
+  readonly ports?: (ports: RulePorts, machine: Machine) => RulePorts;
   readonly isMajority?: Decisions['isMajority'];
 }
 
@@ -133,7 +133,7 @@ export class Site {
   start(machine: Machine): void {
     if (machine.manager) return;
     const sound = this.#portsOf(machine, () => machine.manager === manager);
-    const ports = this.#plant.ports?.(sound) ?? sound;
+    const ports = this.#plant.ports?.(sound, machine) ?? sound;
     const manager: RuleManager = new RuleManager(() => ports);
     machine.manager = manager;
     manager.follow(this.#documents, '');
