@@ -1,9 +1,8 @@
 // Discovery of series and labels: /api/v1/series and the owners of series, /api/v1/labels, /api/v1/label/:name/values.
-import { errorMessage } from '../base/index.ts';
 import type { Matcher } from '../model/index.ts';
 import type { LabelRequest } from '../promql/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, optionalTimeParameter, type QueryContext } from './call.ts';
-import { ApiError, invalidParameter } from './errors.ts';
+import { ApiError, invalidParameter, shownText } from './errors.ts';
 import { ChunkWriter, labelsJson } from './chunk-writer.ts';
 import type { Parameters } from './parameters.ts';
 import { truncatedWarning } from './query.ts';
@@ -58,8 +57,7 @@ export async function answerLabelValues(context: QueryContext, call: ApiCall): P
 type SelectorError = (reason: unknown) => ApiError;
 
 /** For routes of labels. Prometheus names the parameter only in errors of /api/v1/series. */
-export const withoutParameterName: SelectorError = (reason) =>
-  new ApiError('bad_data', errorMessage(reason).replace(/^PROMQL_\w+: /, ''));
+export const withoutParameterName: SelectorError = (reason) => new ApiError('bad_data', shownText(reason));
 
 function labelRequest(
   context: QueryContext,

@@ -1,6 +1,6 @@
 // Errors of the API as in Prometheus: a type, a status code and a text. Known errors are recognised by their code.
 // Unknown ones become `internal` and keep their message, because a hidden error helps nobody.
-import { type ErrorCode, errorMessage, receivedCode, reportIfBug } from '../base/index.ts';
+import { codeOf, type ErrorCode, errorMessage, errorText, hasCode, receivedCode, reportIfBug } from '../base/index.ts';
 import type { HttpAnswer, HttpHandler } from '../ports/index.ts';
 
 export type ErrorType =
@@ -118,19 +118,23 @@ const badQueryCodes: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /** Errors with Prometheus's texts are shown without their code. Timbala's own errors keep it. */
-const textOnly = /^(?:PROMQL_\w+|QUERY_TOO_MANY_SAMPLES|QUERY_TIMEOUT|QUERY_CANCELLED): /;
+export function shownText(error: unknown): string {
+  const isOfPrometheus =
+    codeOf(error).startsWith('PROMQL_') || hasCode(error, 'QUERY_TOO_MANY_SAMPLES', 'QUERY_TIMEOUT', 'QUERY_CANCELLED');
+  return isOfPrometheus ? errorText(error) : errorMessage(error);
+}
 
 /** Converts anything that an API call has thrown, and reports it if it is a bug. */
 export function toApiError(error: unknown): ApiError {
   if (error instanceof ApiError) return error;
   const code = receivedCode(typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '');
-  const message = errorMessage(error);
-  if (badQueryCodes.has(code)) return invalidParameter('query', message.replace(textOnly, ''));
+  const message = shownText(error);
+  if (badQueryCodes.has(code)) return invalidParameter('query', message);
   if (error instanceof RangeError && /allocation failed|Invalid (?:typed )?array/.test(message)) {
     return new ApiError('execution', `QUERY_TOO_MUCH_MEMORY: ${message}; narrow the query's selectors or its range`);
   }
   reportIfBug(error);
-  return new ApiError(typeByCode[code] ?? 'internal', message.replace(textOnly, ''), { cause: error });
+  return new ApiError(typeByCode[code] ?? 'internal', message, { cause: error });
 }
 
 export const jsonHeaders: Readonly<Record<string, string>> = { 'content-type': 'application/json' };

@@ -1,7 +1,7 @@
 // POST /api/v1/import/prometheus: samples in Prometheus's text format, with the parameters of VictoriaMetrics's route.
 // A worker translates the text to remote write, whose bodies are then stored like all writes. The body is never read as
 // a form, although curl says that it is one.
-import { codeOf, errorMessage, reportIfBug, TimbalaError } from '../base/index.ts';
+import { codeOf, errorMessage, nothingStored, reportIfBug, TimbalaError } from '../base/index.ts';
 import { concernsSamples } from '../model/index.ts';
 import type { HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { TextLabels, TextTerms } from '../wire/text/index.ts';
@@ -51,7 +51,7 @@ export function importTextHandler(dependencies: TranslatingDependencies<TextBody
 }
 
 const notUnderstood = (what: string): TimbalaError =>
-  new TimbalaError('REQUEST_NOT_UNDERSTOOD', `${what}; nothing was stored`);
+  new TimbalaError('REQUEST_NOT_UNDERSTOOD', { what, consequence: nothingStored });
 
 /** Throws WRITE_TYPE_UNSUPPORTED for a body that is neither text nor text in gzip. */
 function isGzip(request: HttpRequest): boolean {

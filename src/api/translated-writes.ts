@@ -39,8 +39,9 @@ export interface TranslatingDependencies<Body> {
 /** Of one request: half a minute. */
 const pausesMax = 120;
 
+/** In a cluster, the error of a write quotes those of its owners. */
 const isBusy = (result: WriteResult): boolean =>
-  'errorCode' in result && /\b(?:LANE|STORE)_BUSY\b/.test(result.errorMessage);
+  'errorCode' in result && /\b(?:LANE|STORE)_BUSY\b/.test(`${result.errorCode} ${result.fields.what}`);
 
 /**
  * Writes one body after the other, so that a large request does not fill the queue. Throws the first error. A later body waits for room:
@@ -60,13 +61,9 @@ export async function writeAll(
     const mayWait = (): boolean => index > 0 && pausesCount++ < pausesMax;
     while (isBusy(result) && queue.pause && mayWait()) result = await queue.pause().then(write);
     if ('errorCode' in result) {
-      const { errorCode, errorMessage: message } = result;
-      const reason = message.replace(`${errorCode}: `, '');
       // The storage speaks of this body only.
-      throw new TimbalaError(
-        errorCode,
-        index === 0 ? reason : reason.replace('nothing was stored', 'only a part was stored'),
-      );
+      const consequence = index === 0 ? result.fields.consequence : 'only a part was stored';
+      throw new TimbalaError(result.errorCode, { ...result.fields, consequence });
     }
     rejections.push(...result.outcome.rejections);
   }

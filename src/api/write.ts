@@ -1,6 +1,14 @@
 // POST /api/v1/write: remote write 1.0 and 2.0. Requests with invalid headers are refused before their body is read.
 // The body is read into a shared buffer and passed on without decoding. 204 means that all valid samples are on disk.
-import { codeOf, type ErrorCode, errorMessage, reportIfBug, type Span } from '../base/index.ts';
+import {
+  codeOf,
+  composeText,
+  type ErrorCode,
+  type ErrorFields,
+  errorMessage,
+  reportIfBug,
+  type Span,
+} from '../base/index.ts';
 import { concernsSamples, samplesIn, type WriteSender } from '../model/index.ts';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { WriteOutcome, WriteRejection, WrittenCounts } from '../storage/index.ts';
@@ -25,8 +33,7 @@ export const senderOf = ({ user = '', clientAddress }: Pick<HttpRequest, 'user' 
 
 export type WriteResult =
   | { readonly outcome: WriteOutcome }
-  /** A stable code, and a message that begins with it. */
-  | { readonly errorCode: ErrorCode; readonly errorMessage: string };
+  | { readonly errorCode: ErrorCode; readonly fields: ErrorFields };
 
 /** The way of writes to storage. The implementation limits how many of them wait. */
 export interface WriteQueue {
@@ -109,7 +116,8 @@ export function writeHandler(queue: WriteQueue, limits: WriteLimits, observer: W
         { buffer: body.buffer, lengthBytes: body.length, version, tenant, sender },
         span,
       );
-      if ('errorCode' in result) return refuse(request, result.errorCode, result.errorMessage, version);
+      if ('errorCode' in result)
+        return refuse(request, result.errorCode, `${result.errorCode}: ${composeText(result.fields)}`, version);
       observer.skipped(request, result.outcome.rejections);
       return answerOutcome(result.outcome, version, request.header(reasonsHeader) === 'true');
     } catch (error) {

@@ -1,5 +1,5 @@
 // Checks a backup without a node, and finds all that is wrong with it, not only the first.
-import { errorMessage, hasCode } from '../base/index.ts';
+import { errorMessage, hasCode, textUnder } from '../base/index.ts';
 import type { ObjectStore } from '../ports/index.ts';
 import type { ReadablePiece } from './contracts.ts';
 import { type BackupList, piecesOf, type SavedSpan } from './list.ts';
@@ -32,13 +32,13 @@ export async function verifyBackup(
   onProgress?: (progress: VerifyProgress) => void,
 ): Promise<Verified> {
   const inventory = await Inventory.take(objects);
-  const faults = piecesOf(list).flatMap((piece) => inventory.faultsOf(piece).map(errorMessage));
+  const faults = piecesOf(list).flatMap((piece) => inventory.faultsOf(piece).map(faultText));
   let samplesCount = 0;
   if (!scratch) return { faults, samplesCount };
   const noting = (check: Promise<unknown>): Promise<unknown> =>
     check.catch((error: unknown) => {
       if (!hasCode(error, 'BACKUP_DAMAGED')) throw error;
-      faults.push(errorMessage(error));
+      faults.push(faultText(error));
     });
   const opener = new PieceOpener(objects);
   const checkSpan = async (span: SavedSpan): Promise<void> => {
@@ -69,3 +69,5 @@ export async function verifyBackup(
   }
   return { faults, samplesCount };
 }
+
+const faultText = (error: unknown): string => textUnder(error, 'BACKUP_DAMAGED');

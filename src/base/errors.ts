@@ -1,17 +1,37 @@
 // Errors for users. The message begins with a stable code, which can be searched in logs and HTTP answers. Then it says
-// what went wrong and where, what follows from it, and what to do.
+// what went wrong and where, what follows from it, and what to do. An error keeps these as fields, also across threads, so code that
+// passes it on in other words never edits a message.
 import type { ErrorCode, SystemCode } from './error-codes.ts';
 
-/**
- * An error with a stable code in capital letters. `message` has the form `CODE: what, where; consequence or remedy`.
- */
+/** Only what a caller replaces or leaves out needs a field of its own. The rest may be part of `what`. */
+export interface ErrorFields {
+  /** The file, line or address that the error is about. */
+  readonly place?: string | undefined;
+  readonly what: string;
+  readonly consequence?: string | undefined;
+  readonly remedy?: string | undefined;
+}
+
+/** The consequence of a write that is refused as a whole. */
+export const nothingStored = 'nothing was stored';
+
+/** The text has the form `place: what; consequence, remedy`. */
+export function composeText({ place, what, consequence, remedy }: ErrorFields): string {
+  const rest = [consequence, remedy].filter(Boolean).join(', ');
+  return `${place ? `${place}: ` : ''}${what}${rest && `; ${rest}`}`;
+}
+
+/** An error with a stable code in capital letters. Its `message` is the code, a colon, and the text of its fields. */
 export class TimbalaError extends Error {
   readonly code: ErrorCode;
+  readonly fields: ErrorFields;
 
-  constructor(code: ErrorCode, message: string, options?: { cause?: unknown }) {
-    super(`${code}: ${message}`, options);
+  constructor(code: ErrorCode, what: string | ErrorFields, options?: { cause?: unknown }) {
+    const fields = typeof what === 'string' ? { what } : what;
+    super(`${code}: ${composeText(fields)}`, options);
     this.name = 'TimbalaError';
     this.code = code;
+    this.fields = fields;
   }
 }
 
@@ -30,8 +50,19 @@ export function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** The same without the code, for a message that has a code of its own. */
-export const errorText = (error: unknown): string => errorMessage(error).replace(/^[A-Z_]+: /, '');
+/** The fields of anything that was thrown. Node's errors have only a message, which often begins with their code. */
+export function errorFields(error: unknown): ErrorFields {
+  if (error instanceof TimbalaError) return error.fields;
+  const [message, prefix] = [errorMessage(error), `${codeOf(error)}: `];
+  return { what: message.startsWith(prefix) ? message.slice(prefix.length) : message };
+}
+
+/** The text without the code, for a message that has a code of its own. */
+export const errorText = (error: unknown): string => composeText(errorFields(error));
+
+/** The text for a message that will have one of these codes. Any other code says more, so it stays in the text. */
+export const textUnder = (error: unknown, ...codes: readonly ErrorCode[]): string =>
+  hasCode(error, ...codes) ? errorText(error) : errorMessage(error);
 
 /** A code that another thread or node has sent, which may run a later version. */
 export const receivedCode = (text: string): ErrorCode => text as ErrorCode;

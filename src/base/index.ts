@@ -5,7 +5,20 @@ export { ByteReader, ByteWriter, compareBytes, signed, utf8Text } from './bytes.
 export { type Check, mapChecked, noCheck, sortChecked, throttled } from './checks.ts';
 export { editDistance, nearName } from './edit-distance.ts';
 export type { ErrorCode, SystemCode } from './error-codes.ts';
-export { codeOf, errorMessage, errorText, hasCode, isInterruption, receivedCode, TimbalaError } from './errors.ts';
+export {
+  codeOf,
+  composeText,
+  type ErrorFields,
+  errorMessage,
+  errorText,
+  errorFields,
+  hasCode,
+  isInterruption,
+  nothingStored,
+  receivedCode,
+  textUnder,
+  TimbalaError,
+} from './errors.ts';
 export { hashBytes, hashText } from './hash.ts';
 export { addPartition, holdsPartition, partitionsBytes, partitionsCount, windowMs } from './partitions.ts';
 export { beside } from './paths.ts';

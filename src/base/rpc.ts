@@ -1,7 +1,7 @@
 // Calls between threads over an ordered channel, in both directions. A call has one argument and one result. Errors
-// keep their code and message. Buffers are moved without a copy if they are named in `transfer`.
+// keep their code and fields. Buffers are moved without a copy if they are named in `transfer`.
 import { reportIfBug } from './bugs.ts';
-import { codeOf, errorMessage, receivedCode, TimbalaError } from './errors.ts';
+import { codeOf, type ErrorFields, errorFields, receivedCode, TimbalaError } from './errors.ts';
 
 /** The methods of a channel that calls need. Channel of ports/workers.ts has them. */
 export interface MessageChannelLike<Transferable = unknown> {
@@ -17,7 +17,7 @@ type Message =
   | { readonly kind: 'call'; readonly id: number; readonly method: string; readonly argument: unknown }
   | { readonly kind: 'notice'; readonly method: string; readonly argument: unknown }
   | { readonly kind: 'result'; readonly id: number; readonly value: unknown }
-  | { readonly kind: 'error'; readonly id: number; readonly code: string; readonly message: string };
+  | { readonly kind: 'error'; readonly id: number; readonly code: string; readonly fields: ErrorFields };
 
 /** A result with the buffers that are transferred to the caller. */
 export class Transferred<Value> {
@@ -101,7 +101,7 @@ export class RpcPeer<Remote extends Handlers> {
       const pending = this.#pending.get(message.id);
       this.#pending.delete(message.id);
       if (message.kind === 'result') pending?.resolve(message.value);
-      else pending?.reject(revive(message.code, message.message));
+      else pending?.reject(new TimbalaError(receivedCode(message.code), message.fields));
     }
   }
 
@@ -122,12 +122,7 @@ export class RpcPeer<Remote extends Handlers> {
     } catch (error) {
       reportIfBug(error);
       const code = codeOf(error);
-      this.#channel.post({ kind: 'error', id, code, message: errorMessage(error) } satisfies Message);
+      this.#channel.post({ kind: 'error', id, code, fields: errorFields(error) } satisfies Message);
     }
   }
-}
-
-function revive(code: string, message: string): TimbalaError {
-  const prefix = `${code}: `;
-  return new TimbalaError(receivedCode(code), message.startsWith(prefix) ? message.slice(prefix.length) : message);
 }

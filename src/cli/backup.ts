@@ -113,7 +113,7 @@ export async function verify({ place, name, readsAll }: Action<'verify'>, ports:
 }
 
 function failed(faults: readonly string[], what: string): TimbalaError {
-  const lines = faults.slice(0, faultsShownMax).map((fault) => `\n  ${fault.replace(/^BACKUP_DAMAGED: /, '')}`);
+  const lines = faults.slice(0, faultsShownMax).map((fault) => `\n  ${fault}`);
   const more = faults.length > faultsShownMax ? `\n  and ${faults.length - faultsShownMax} more` : '';
   return new TimbalaError('BACKUP_DAMAGED', `${what}:${lines.join('')}${more}`);
 }

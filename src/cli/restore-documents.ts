@@ -94,7 +94,7 @@ async function hindranceOf(
     return undefined;
   } catch (error) {
     if (!hasCode(error, 'LIMITS_INVALID', 'COMPARE_INCOMPLETE', 'READ_INCOMPLETE')) throw error;
-    return errorMessage(error).replace(/; nothing was changed$/, '');
+    return errorMessage(error);
   }
 }
 

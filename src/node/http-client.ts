@@ -36,7 +36,7 @@ export class NodeHttpClient implements HttpClient, StreamingClient {
     timeoutMs: number,
     options: ClientOptions = {},
   ): Promise<HttpClientAnswer> {
-    const [{ sendHttp }, { proxyFor, through }] = await Promise.all([loadRequests(), import('./outgoing/proxies.ts')]);
+    const [{ sendHttp }, { proxyFor }] = await Promise.all([loadRequests(), import('./outgoing/proxies.ts')]);
     const { tlsFiles } = options;
     const tls =
       tlsFiles && /^https:/i.test(url)
@@ -60,13 +60,9 @@ export class NodeHttpClient implements HttpClient, StreamingClient {
       return { status: answer.statusCode ?? 0, headers: Object.fromEntries(given), body: text.slice(0, bodyLengthMax) };
     } catch (cause) {
       reportIfBug(cause);
-      throw new TimbalaError(
-        'HTTP_NOT_SENT',
-        `${withoutPassword(url)}${through(proxy)}: ${explainedFailure(cause, url)}`,
-        {
-          cause,
-        },
-      );
+      const reason = explainedFailure(cause, url);
+      const what = proxy ? `through the proxy ${proxy.origin}: ${reason}` : reason;
+      throw new TimbalaError('HTTP_NOT_SENT', { place: withoutPassword(url), what }, { cause });
     }
   }
 

@@ -23,10 +23,10 @@ function watch() {
 
 test('work is a problem from its third failure on, until it has not failed for a while', async () => {
   const { clock, fail, shown } = watch();
-  await fail('log-write-failed', { reason: 'TimbalaError: DISK_IO: an old reason' }, 2, 10 * secondMs);
+  await fail('log-write-failed', { reason: 'DISK_IO: an old reason' }, 2, 10 * secondMs);
   assert.deepEqual(shown(), []);
   await clock.advance(10 * secondMs);
-  await fail('log-write-failed', { reason: 'TimbalaError: DISK_IO: größe' }, 1, 0);
+  await fail('log-write-failed', { reason: 'DISK_IO: größe' }, 1, 0);
   assert.match(shown().join(), /keeps failing: DISK_IO: größe\.$/);
   await clock.advance(minuteMs);
   assert.deepEqual(shown(), []);
@@ -36,7 +36,7 @@ test('work is a problem from its third failure on, until it has not failed for a
 
 test('a flush that fails and a wrong rewrite are problems at once', async () => {
   const { clock, fail, shown } = watch();
-  await fail('flush-failed', { reason: 'TimbalaError: DISK_IO: größe' }, 1, 0);
+  await fail('flush-failed', { reason: 'DISK_IO: größe' }, 1, 0);
   assert.deepEqual(shown(), ['Writing recent samples to data files has failed: DISK_IO: größe.']);
   await fail('rewrite-mismatch', { reason: 'a series' }, 1, 0);
   await clock.advance(60 * minuteMs);

@@ -6,7 +6,7 @@
 // Work that knows its own state is not listed, because it reports a better problem: backups, the bucket, repair, fills, rules, scraping.
 // All threads share the board without a lock. A race can only garble a count or a reason.
 import type { Problem } from '../api/index.ts';
-import { dayMs, type ErrorCode, hourMs, minuteMs, secondMs } from '../base/index.ts';
+import { dayMs, type ErrorCode, errorMessage, hourMs, minuteMs, secondMs } from '../base/index.ts';
 import type { Clock, Log, LogFields, Workers } from '../ports/index.ts';
 
 /** The problem ends after such a pause without a failure. So each is longer than the time between two attempts of its work. */
@@ -131,8 +131,7 @@ export class FailingWork {
   }
 
   #note(event: string, fields: LogFields): void {
-    // Some events have an error, or its text with the name of its class.
-    const reason = String(fields.reason ?? fields.error).replace(/^(?:Timbala)?Error: /, '');
+    const reason = errorMessage(fields.reason ?? fields.error);
     if (watchedWork.has(event) && shownCauses.some((code) => reason.includes(`${code}: `))) return;
     const { numbers, text, isRecent } = this.#slotOf(event);
     const nowMs = this.#clock.nowMs();

@@ -3,7 +3,7 @@
 // All returned buffers are views of the kernel's memory. The view from `bodyBuffer` is valid until `decode`, and the
 // columns of a batch until the next `decode`. `setReference` may grow the memory, which detaches all views, so get the
 // columns from the batch again after it. Values are copied as bits, never as JavaScript numbers.
-import { assert, mib, present, reportIfBug, TimbalaError } from '../base/index.ts';
+import { assert, mib, nothingStored, present, reportIfBug, TimbalaError } from '../base/index.ts';
 import { headerAddress, headerWordsCount, KernelBatch, type WireBatch, word, type WriteVersion } from './wire-batch.ts';
 import { copyPlaces, restorePlaces } from './wire-places.ts';
 
@@ -114,7 +114,7 @@ export class WireKernel {
       this.#rebuild();
       throw new TimbalaError(
         'WIRE_KERNEL_FAILED',
-        'the decoder of write requests failed and was started again; nothing was stored',
+        { what: 'the decoder of write requests failed and was started again', consequence: nothingStored },
         {
           cause,
         },
@@ -218,16 +218,15 @@ export class WireKernel {
     const offset = this.#batch.word('errorOffset');
     switch (result) {
       case status.snappyCorrupt:
-        return new TimbalaError(
-          'WIRE_CORRUPT',
-          `snappy: invalid block at byte ${offset} of the request; nothing was stored`,
-        );
+        return new TimbalaError('WIRE_CORRUPT', {
+          what: `snappy: invalid block at byte ${offset} of the request`,
+          consequence: nothingStored,
+        });
       case status.protobufCorrupt:
-        return new TimbalaError(
-          'WIRE_CORRUPT',
-          `protobuf: invalid ${version === 2 ? 'Request' : 'WriteRequest'} at byte ${offset} of the decompressed request; ` +
-            'nothing was stored',
-        );
+        return new TimbalaError('WIRE_CORRUPT', {
+          what: `protobuf: invalid ${version === 2 ? 'Request' : 'WriteRequest'} at byte ${offset} of the decompressed request`,
+          consequence: nothingStored,
+        });
       case status.decompressedTooLarge:
         return new TimbalaError(
           'WIRE_TOO_LARGE',

@@ -1,6 +1,6 @@
 // Reads a protobuf message field by field, without copying it. Every length is checked: if it exceeds the message, the
 // reader throws WIRE_CORRUPT.
-import { signed, TimbalaError } from '../base/index.ts';
+import { nothingStored, signed, TimbalaError } from '../base/index.ts';
 import { wireTypes } from './field-writer.ts';
 
 const varintBytesMax = 10;
@@ -215,6 +215,9 @@ export class FieldReader {
   }
 
   #corrupt(what: string): TimbalaError {
-    return new TimbalaError('WIRE_CORRUPT', `protobuf: ${what} at byte ${this.#at} of the request; nothing was stored`);
+    return new TimbalaError('WIRE_CORRUPT', {
+      what: `protobuf: ${what} at byte ${this.#at}`,
+      consequence: nothingStored,
+    });
   }
 }

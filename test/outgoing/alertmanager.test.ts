@@ -56,7 +56,7 @@ test('the variables count only with proxy_from_environment, and loopback is spar
 
 test('the timeout ends the wait for a silent proxy, and its connection', async () => {
   const { urlWithLogIn, requests } = await startProxy({ refusal: 'silent' });
-  const expected = /HTTP_NOT_SENT: https:\/\/outside.test through the proxy http:\/\/127[\d.:]+: .*timeout/;
+  const expected = /HTTP_NOT_SENT: https:\/\/outside.test: through the proxy http:\/\/127[\d.:]+: .*timeout/;
   await assert.rejects(post('https://outside.test', { proxy_url: urlWithLogIn }, 300), expected);
   for (const { socket } of requests) if (!socket.readableEnded) await once(socket, 'end');
 });

@@ -1,5 +1,5 @@
 // What the asking and the answering side of a connection share: the queue of messages, the receive window, limits and counters.
-import { errorMessage, reportIfBug, TimbalaError } from '../../base/index.ts';
+import { errorMessage, errorText, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { PeerFailure } from '../../wire/index.ts';
 import type { ClassLimits, ConnectionClass } from './classes.ts';
 import type { PeerCounters } from './counters.ts';
@@ -25,7 +25,7 @@ export const isSmall = (hasSamples: boolean, body: Uint8Array): boolean =>
 /** The form in which an error is sent to the other node. */
 export function failureOf(error: unknown): PeerFailure {
   if (!(error instanceof TimbalaError)) return { code: 'PEER_FAILED', text: errorMessage(error) };
-  return { code: error.code, text: error.message.slice(error.code.length + 2) };
+  return { code: error.code, text: errorText(error) };
 }
 
 export function asTimbalaError(error: unknown): TimbalaError {

@@ -425,8 +425,7 @@ async function refusing<Result>(work: () => Eventually<Result>): Promise<Result>
   try {
     return await work();
   } catch (cause) {
-    if (hasCode(cause, 'DISK_FULL'))
-      throw new TimbalaError('STORE_FULL', 'the disk is full; nothing was stored', { cause });
+    if (hasCode(cause, 'DISK_FULL')) throw new TimbalaError('STORE_FULL', 'the disk is full', { cause });
     if (hasCode(cause, 'LANE_BUSY', 'STORAGE_REPLAYING')) {
       throw new TimbalaError('STORE_BUSY', 'the storage is busy; nothing was acknowledged, send it again', { cause });
     }

@@ -100,7 +100,7 @@ export class ConfigFile {
 
   /** An error with the line of the innermost of these entries that is in the file. `subject`: what the error calls the entry. */
   mistake(at: readonly string[], what: string, subject = at.join('.')): TimbalaError {
-    return new TimbalaError(this.#code, `${this.placeOf(at)}: ${subject && `${subject}: `}${what}`);
+    return new TimbalaError(this.#code, { place: this.placeOf(at), what: subject ? `${subject}: ${what}` : what });
   }
 
   /** The file and that line, as in an error. */
@@ -180,7 +180,7 @@ export class ConfigFile {
   }
 
   #error(offset: number | undefined, what: string): TimbalaError {
-    return new TimbalaError(this.#code, `${this.#placeAt(offset)}: ${what}`);
+    return new TimbalaError(this.#code, { place: this.#placeAt(offset), what });
   }
 }
 

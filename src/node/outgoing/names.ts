@@ -131,9 +131,10 @@ export async function addressesOf(name: string, family: Family = 0): Promise<str
   void note(name, bySystem, byDns);
   return await Promise.any([bySystem, ...(byDns ? [byDns] : [])]).catch(({ errors }: AggregateError) => {
     const [ofSystem, ofDns = ofSystem] = errors as [NodeJS.ErrnoException, NodeJS.ErrnoException?];
-    const { code, message } = hasCode(ofSystem, 'RPC_CLOSED') ? ofDns : ofSystem;
+    const failure = hasCode(ofSystem, 'RPC_CLOSED') ? ofDns : ofSystem;
+    const { code } = failure;
     const text =
-      code === 'ETIMEDOUT' ? `the DNS lookup of ${name} gets no response; check the name servers` : errorText(message);
+      code === 'ETIMEDOUT' ? `the DNS lookup of ${name} gets no response; check the name servers` : errorText(failure);
     throw Object.assign(new Error(text), { code });
   });
 }

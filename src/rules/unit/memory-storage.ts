@@ -1,6 +1,6 @@
 // The storage of one unit test: its input series and the results of its rules, with the real engine. As in promtool, later input is not
 // there yet, and of two samples with one timestamp the first stays.
-import { errorMessage } from '../../base/index.ts';
+import { errorText } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import {
   LimitedQueryControl,
@@ -64,7 +64,7 @@ export class MemoryStorage implements RuleStorage {
         const { value } = await this.#engine.instantQuery(query, this.#samples, new LimitedQueryControl());
         results.push({ samples: samplesOf(value), mayLackSamples: false });
       } catch (error) {
-        results.push(new Error(errorMessage(error).replace(/^PROMQL_\w+: /, '')));
+        results.push(new Error(errorText(error)));
       }
     }
     return results;

@@ -14,7 +14,15 @@ import {
   type SpanPlan,
   unlessUnknown,
 } from '../../backup/index.ts';
-import { codeOf, errorMessage, partitionsBytes, reportIfBug, settleAll, TimbalaError } from '../../base/index.ts';
+import {
+  codeOf,
+  errorMessage,
+  errorText,
+  partitionsBytes,
+  reportIfBug,
+  settleAll,
+  TimbalaError,
+} from '../../base/index.ts';
 import type { PieceWindow } from '../../model/index.ts';
 import type { BackupServiceOptions } from './options.ts';
 import { MemoryFile } from './memory-file.ts';
@@ -107,7 +115,7 @@ export class BackupCoordinator {
       const isElsewhere =
         ['total', 'make', 'read'].includes(call.kind) && (damageCodes.test(code) || code.startsWith('PEER_'));
       if (isElsewhere) member.avoid(name);
-      const text = `${name}: ${isElsewhere ? errorMessage(cause) : errorMessage(cause).replace(`${code}: `, '')}`;
+      const text = `${name}: ${isElsewhere ? errorMessage(cause) : errorText(cause)}`;
       throw new TimbalaError(isElsewhere ? 'SPAN_LOST' : code, text, { cause });
     }
   }

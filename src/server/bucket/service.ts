@@ -4,12 +4,12 @@
 // the bucket is *away*: reads fail at once, until a probe is answered.
 import type { SettingsPage, ShownBucket } from '../../api/index.ts';
 import {
-  errorMessage,
   hasCode,
   reportIfBug,
   RpcPeer,
   secondMs,
   type Served,
+  textUnder,
   TimbalaError,
   Transferred,
 } from '../../base/index.ts';
@@ -191,7 +191,7 @@ export class BucketService implements NodeFeature<BucketSection | undefined> {
     } catch (error) {
       reportIfBug(error);
       outcome = hasCode(error, 'OBJECT_NOT_FOUND') ? answerStates.notFound : answerStates.failed;
-      const reason = Buffer.from(errorMessage(error).replace(/^(?:BUCKET_UNAVAILABLE|OBJECT_NOT_FOUND): /, ''));
+      const reason = Buffer.from(textUnder(error, 'BUCKET_UNAVAILABLE', 'OBJECT_NOT_FOUND'));
       bytes.set(reason);
       lengths[0] = reason.length;
     }
@@ -251,7 +251,7 @@ export class BucketService implements NodeFeature<BucketSection | undefined> {
       this.#away = undefined;
       log.info('bucket-back');
     };
-    const reason = errorMessage(failure).replace(/^BUCKET_UNAVAILABLE: /, '');
+    const reason = textUnder(failure, 'BUCKET_UNAVAILABLE');
     const away = { reason, range, probe: clock.setTimer(0, () => void probe()) };
     this.#away = away;
     log.warn('bucket-away', { reason });

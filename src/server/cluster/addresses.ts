@@ -1,6 +1,6 @@
 // A node uses two adjacent ports (docs/decisions/0013). Operators configure the gossip port. The next higher port
 // serves the peer protocol, and its address is in the cluster state.
-import { errorMessage, hasCode, TimbalaError } from '../../base/index.ts';
+import { errorText, hasCode, TimbalaError } from '../../base/index.ts';
 import { formatHostPort } from '../config.ts';
 import type { HostPort } from '../options.ts';
 
@@ -28,8 +28,7 @@ export function gossipAddressOf(peerAddress: string): HostPort | undefined {
 export function explainBindFailure(error: unknown, { port }: HostPort): unknown {
   const code = 'NETWORK_BIND_FAILED';
   if (!hasCode(error, code)) return error;
-  const reason = errorMessage(error).replace(`${code}: `, '');
   const both = `a node uses port ${port} for gossip and the next port, ${port + 1}, for samples and queries`;
   const remedy = 'for nodes on one machine, choose ports in --gossip-bind-addr that are at least two apart';
-  return new TimbalaError(code, `${reason}: ${both}; ${remedy}`, { cause: error });
+  return new TimbalaError(code, { what: `${errorText(error)}: ${both}`, remedy }, { cause: error });
 }

@@ -1,7 +1,7 @@
 // The write path of a cluster member: the ingester decodes a body, the coordinator sends its samples to their owners,
 // and the client gets its answer when a quorum has them on disk. Writes of clients wait for admission; the node's own do not.
 import type { WriteBody, WriteResult } from '../../api/index.ts';
-import { codeOf, errorMessage, reportIfBug, type Span } from '../../base/index.ts';
+import { codeOf, errorFields, reportIfBug, type Span } from '../../base/index.ts';
 import { defaultTenant } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { SettingOrigins } from '../setting-notes.ts';
@@ -30,8 +30,7 @@ export class ClusterWriteQueue extends BodyQueue {
       return { outcome: { samplesCount, duplicatesCount: 0, rejections, written } };
     } catch (error) {
       reportIfBug(error);
-      const errorCode = codeOf(error);
-      return { errorCode, errorMessage: errorMessage(error) };
+      return { errorCode: codeOf(error), fields: errorFields(error) };
     }
   }
 }

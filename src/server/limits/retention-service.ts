@@ -106,7 +106,7 @@ export class RetentionService {
     if (long) {
       const what = `a retention entry keeps ${shownKeep(long).match || 'all series'} for ${retentionText(long.keepMs)}`;
       const why = `but --retention keeps nothing for more than ${retentionText(this.#timeMs)}`;
-      throw new TimbalaError('LIMITS_INVALID', `${limitsName}: ${what}, ${why}. Raise that first; nothing was changed`);
+      throw new TimbalaError('LIMITS_INVALID', `${limitsName}: ${what}, ${why}. Raise that first`);
     }
     const shorter = changed.filter(({ selector, keepMs }) => keepMs < (before.get(selector) ?? Infinity));
     if (shorter.length === 0) return [];

@@ -19,7 +19,7 @@ import { documentsOfFiles, type GroupDefaults, type RuleFileText } from '../../r
 import { globalKeys } from '../../rules/settings/index.ts';
 import { defaultsAt, jobAt, type ScrapeJob } from '../../scrape/settings/index.ts';
 import { generatedPath } from '../../targets/index.ts';
-import { objectOfJob, titleOf } from './objects.ts';
+import { objectOfJob, reasonAbout, titleOf } from './objects.ts';
 
 const bytesMax = 32 * mib;
 const jobsMax = 5000;
@@ -114,7 +114,7 @@ function jobOf(written: unknown, generatedIn: string, global: Parameters<typeof 
     return { name, job: { ...job, generatedIn }, paths: [...paths, ...patterns] };
   } catch (error) {
     reportIfBug(error);
-    return { name, mistake: errorText(error) };
+    return { name, mistake: reasonAbout(objectOfJob(name), error) };
   }
 }
 

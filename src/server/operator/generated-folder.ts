@@ -8,7 +8,7 @@ import { alertingAt, type AlertmanagerSettings } from '../../rules/settings/inde
 import type { ScrapeJob } from '../../scrape/settings/index.ts';
 import { confinedFiles, generatedPath } from '../../targets/index.ts';
 import type { GeneratedFile, GeneratedParser, ParsedJob } from './generated-file.ts';
-import { objectOfJob, type RejectedObject, rejectedRules, rejection, titleOf } from './objects.ts';
+import { objectOfJob, reasonAbout, type RejectedObject, rejectedRules, rejection, titleOf } from './objects.ts';
 
 /** As many as the chart mounts. */
 const ruleMapsMax = 32;
@@ -123,7 +123,7 @@ export class GeneratedFolder {
       } catch (error) {
         reportIfBug(error);
         const last = this.#alertmanagers[index];
-        rejected.push(rejection(object, last ? 'keeps its last settings' : 'is left out', errorText(error)));
+        rejected.push(rejection(object, last ? 'keeps its last settings' : 'is left out', reasonAbout(object, error)));
         return last;
       }
     };

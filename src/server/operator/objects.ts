@@ -1,5 +1,6 @@
 // The objects of Kubernetes behind what the Prometheus Operator writes. It names them in the names of jobs and of rule files.
 import type { Problem } from '../../api/index.ts';
+import { composeText, errorFields } from '../../base/index.ts';
 
 export interface OperatorObject {
   readonly kind: string;
@@ -26,11 +27,17 @@ export const objectOfRuleFile = (fileName: string): OperatorObject => ({
   name: fileName.replace(/(?:-[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12})?\.yaml$/, ''),
 });
 
+/** The text of an error for a rejection, which names the object itself. */
+export function reasonAbout(object: OperatorObject, error: unknown): string {
+  const { place, ...rest } = errorFields(error);
+  return composeText(place === titleOf(object) ? rest : { place, ...rest });
+}
+
 /** An error may quote a value of any length. */
 const reasonLengthMax = 1000;
 
 export function rejection(object: OperatorObject, consequence: string, reason: string): RejectedObject {
-  const what = `${titleOf(object)} ${consequence}: ${reason.replace(`${titleOf(object)}: `, '').slice(0, reasonLengthMax)}.`;
+  const what = `${titleOf(object)} ${consequence}: ${reason.slice(0, reasonLengthMax)}.`;
   return {
     ...object,
     problem: { level: 'error', what, remedy: 'Correct this object. Other objects are not affected.' },

@@ -1,7 +1,7 @@
 // The ingester worker: decodes writes, appends them to the WAL and keeps the head. If the WAL can't continue after a
 // failure, the error ends the thread and with it the process. With a channel `replica`, the worker also serves the
 // cluster's protocols.
-import { codeOf, errorMessage, present, reportIfBug, RpcPeer } from '../../base/index.ts';
+import { codeOf, errorFields, present, reportIfBug, RpcPeer } from '../../base/index.ts';
 import { ingesterForReplica, serveReplicaIngester, watchLosses } from '../../distributed/index.ts';
 import {
   ActiveSeriesFile,
@@ -74,8 +74,7 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
       });
     } catch (error) {
       reportIfBug(error);
-      const errorCode = codeOf(error);
-      return { errorCode, errorMessage: errorMessage(error) };
+      return { errorCode: codeOf(error), fields: errorFields(error) };
     }
   };
 

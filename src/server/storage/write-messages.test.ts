@@ -13,7 +13,7 @@ test('the usual result crosses threads as a number, and no result loses anything
     { outcome: { ...usual, duplicatesCount: 1 } },
     { outcome: { ...usual, rejections: [{ reason: 'OUT_OF_BOUNDS_FUTURE', samplesCount: 1, text: 'early' }] } },
     ...Object.keys(written).map((kind) => ({ outcome: { ...usual, written: { ...written, [kind]: 2 } } })),
-    { errorCode: 'DISK_FULL', errorMessage: 'DISK_FULL: no room' },
+    { errorCode: 'DISK_FULL', fields: { what: 'no room' } },
   ];
   for (const result of results) assert.deepEqual(unpackResult(structuredClone(packResult(result))), result);
 });

@@ -36,7 +36,10 @@ export abstract class BodyQueue implements WriteQueue {
   async write(body: WriteBody, span?: Span): Promise<WriteResult> {
     const result = await this.store(body, span);
     const noted = (text: string): string => withSettingNotes(text, this.#settings);
-    if ('errorCode' in result) return { ...result, errorMessage: noted(result.errorMessage) };
+    if ('errorCode' in result) {
+      const { what, remedy } = result.fields;
+      return { ...result, fields: { ...result.fields, what: noted(what), remedy: remedy && noted(remedy) } };
+    }
     const { outcome } = result;
     if (outcome.rejections.length === 0) return result;
     const rejections = outcome.rejections.map((each) => ({ ...each, text: noted(each.text) }));
@@ -56,8 +59,7 @@ export abstract class BodyQueue implements WriteQueue {
     try {
       new Uint8Array(buffer).set(body);
       const result = await this.write({ buffer, lengthBytes: body.length, tenant, sender });
-      if ('errorCode' in result)
-        throw new TimbalaError(result.errorCode, result.errorMessage.replace(`${result.errorCode}: `, ''));
+      if ('errorCode' in result) throw new TimbalaError(result.errorCode, result.fields);
       return result.outcome.rejections;
     } finally {
       this.giveBuffer(buffer);

@@ -3,7 +3,7 @@
 // workers may be busy for seconds.
 import { gunzipSync } from 'node:zlib';
 import type { OtlpBody, TextBody, TranslatedWrites, WriteBody } from '../../api/index.ts';
-import { hasCode, mib, RpcPeer, TimbalaError } from '../../base/index.ts';
+import { hasCode, mib, nothingStored, RpcPeer, TimbalaError } from '../../base/index.ts';
 import { scrapeKeyBytes } from '../../wasm/index.ts';
 import { LabelCache, protobufOfJson, translateOtlp } from '../../wire/otlp/index.ts';
 import type { OtlpSettings, WriteVersion } from '../../wire/index.ts';
@@ -58,7 +58,11 @@ function decompress(body: Uint8Array, bytesMax: number): Uint8Array {
     return gunzipSync(body, { maxOutputLength: bytesMax });
   } catch (cause) {
     if (hasCode(cause, 'ERR_BUFFER_TOO_LARGE')) throw tooLarge(bytesMax);
-    throw new TimbalaError('WIRE_CORRUPT', `the body is not gzip: ${String(cause)}; nothing was stored`, { cause });
+    throw new TimbalaError(
+      'WIRE_CORRUPT',
+      { what: `the body is not gzip: ${String(cause)}`, consequence: nothingStored },
+      { cause },
+    );
   }
 }
 

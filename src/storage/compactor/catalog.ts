@@ -1,6 +1,6 @@
 // Keeps track of the versions of the part catalog and of the readers that use them. Every committed change makes a new version, which all
 // readers receive. A removed part is deleted from disk when no reader uses a version that still lists it.
-import { reportIfBug, RpcPeer, type Served } from '../../base/index.ts';
+import { errorMessage, reportIfBug, RpcPeer, type Served } from '../../base/index.ts';
 import type { Channel, Disk, Log } from '../../ports/index.ts';
 import type { Catalog, CompactorForReader, ReaderForCompactor } from '../protocol.ts';
 
@@ -77,7 +77,7 @@ export class CatalogVersions {
         this.deletedTotal++;
       } catch (error) {
         reportIfBug(error);
-        this.#log.warn('part-not-removed', { part: id, reason: String(error) });
+        this.#log.warn('part-not-removed', { part: id, reason: errorMessage(error) });
       }
     }
   }

@@ -9,7 +9,8 @@
 // retention.
 import { isDeepStrictEqual } from 'node:util';
 import type { PastRetention, SelectorRetention, WantedRetention } from '../../model/index.ts';
-import { dayMs, hasCode, reportIfBug, RpcPeer, secondMs, type Served, TimbalaError } from '../../base/index.ts';
+import { dayMs, errorMessage, hasCode, reportIfBug, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
+import type { Served } from '../../base/index.ts';
 import { type Channel, sleep, type Timer } from '../../ports/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
 import type {
@@ -312,7 +313,7 @@ export class Compactor {
           reportIfBug(error);
           if (this.#closing || this.#options.isInterrupted?.()) return;
           if (hasCode(error, 'BUCKET_UNAVAILABLE')) this.#choice.noteBucketFailed();
-          else this.#options.log.error('maintenance-failed', { reason: String(error) });
+          else this.#options.log.error('maintenance-failed', { reason: errorMessage(error) });
           this.#schedule(maintenanceIntervalMs);
         },
       );
@@ -455,7 +456,7 @@ export class Compactor {
         if (await this.#listener.mayAbandon(id)) await this.#exclusive(() => this.#replacements.quarantine(id, reason));
       } catch (error) {
         reportIfBug(error);
-        if (!this.#closing) log.error('damaged-part-not-moved', { part: id, reason: String(error) });
+        if (!this.#closing) log.error('damaged-part-not-moved', { part: id, reason: errorMessage(error) });
       }
     }
   }
@@ -573,7 +574,7 @@ export class Compactor {
         listener(this.report());
       } catch (error) {
         reportIfBug(error);
-        this.#options.log.warn('work-not-reported', { reason: String(error) });
+        this.#options.log.warn('work-not-reported', { reason: errorMessage(error) });
       }
     };
   }

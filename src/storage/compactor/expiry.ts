@@ -8,7 +8,7 @@
 // The limit by size waits during its day of rest (retention/size-rest.ts), and while parts are due for the bucket. If the disk is short of
 // space, it waits only for moves that succeed.
 import type { PastRetention } from '../../model/index.ts';
-import { gib, hourMs, minuteMs, reportIfBug } from '../../base/index.ts';
+import { errorMessage, gib, hourMs, minuteMs, reportIfBug } from '../../base/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import type { RequestedDelete, Retention, SizeExcess, StoreReach } from '../contracts.ts';
@@ -167,7 +167,7 @@ export class Expiry {
     } catch (error) {
       reportIfBug(error);
       const consequence = 'samples that are past retention wait another day for deletion';
-      this.#options.log.warn('retention-state-lost', { reason: String(error), consequence });
+      this.#options.log.warn('retention-state-lost', { reason: errorMessage(error), consequence });
       return new RestingHorizon();
     }
   }
@@ -348,7 +348,7 @@ export class Expiry {
       this.#files.save(stateFiles.retention.name, this.#resting.encode());
     } catch (error) {
       reportIfBug(error);
-      this.#options.log.warn('retention-state-not-saved', { reason: String(error) });
+      this.#options.log.warn('retention-state-not-saved', { reason: errorMessage(error) });
     }
   }
 }

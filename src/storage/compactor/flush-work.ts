@@ -1,7 +1,7 @@
 // Carries out the flushes that ingesters ask for, and keeps room on the disk for the next one.
 //
 // Deletes that come during a flush apply to its result. They are not settled before, and no drop comes: the ingester sees to that.
-import { reportIfBug } from '../../base/index.ts';
+import { errorMessage, reportIfBug } from '../../base/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import { sumGroupsCount } from '../../wasm/index.ts';
 import { sizeOf } from '../compact/plan.ts';
@@ -86,7 +86,7 @@ export class FlushWork {
       renewReserve(disk, 2 * Math.max(this.#lastBytes, ...flushed.map(({ sizeBytes }) => sizeBytes)));
     } catch (error) {
       reportIfBug(error);
-      log.warn('reserve-not-made', { reason: String(error) });
+      log.warn('reserve-not-made', { reason: errorMessage(error) });
     }
   }
 }

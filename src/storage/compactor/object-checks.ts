@@ -1,6 +1,6 @@
 // Lists the bucket to find the moved parts whose objects are missing, and again until they are back. Objects are usually lost together,
 // so one listing covers all parts. Findings that come from reading a part are left to part-checks.ts.
-import { errorMessage, reportIfBug, secondMs } from '../../base/index.ts';
+import { reportIfBug, secondMs, textUnder } from '../../base/index.ts';
 import type { Clock, Disk, Timer } from '../../ports/index.ts';
 import { type BucketPort, unavailable } from '../bucket/layout.ts';
 import { findLostObjects, type MovedObjects } from '../bucket/lost-objects.ts';
@@ -78,7 +78,7 @@ export class ObjectChecks {
       }
     } catch (error) {
       reportIfBug(error);
-      const reason = errorMessage(error).replace(/^BUCKET_UNAVAILABLE: /, '');
+      const reason = textUnder(error, 'BUCKET_UNAVAILABLE');
       for (const { entry } of isReliedOn ? moved : []) {
         if (unreadable.causeOf(entry.id) !== 'missing') findings.set(entry, { cause: 'away', reason });
       }

@@ -3,7 +3,7 @@
 //
 // A damaged part that is given up is renamed to parts/<id>.damaged. Nothing removes such a directory, so that an operator can examine it.
 // It has the same effect as the edit that removes the part, since a crash may come between the two.
-import { reportIfBug, TimbalaError } from '../../base/index.ts';
+import { errorMessage, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import type { Manifest } from '../manifest/manifest-file.ts';
@@ -89,7 +89,7 @@ export class PartFiles {
           if (disk.exists(path)) disk.removeTree(path);
         } catch (error) {
           reportIfBug(error);
-          log.warn('part-not-removed', { part: id, reason: String(error) });
+          log.warn('part-not-removed', { part: id, reason: errorMessage(error) });
         }
       }
     }

@@ -3,7 +3,7 @@
 // flush the head first if they need its samples.
 //
 // The node never reads, merges or removes snapshots. Only unfinished ones are removed, after a crash.
-import { reportIfBug } from '../../base/index.ts';
+import { errorMessage, reportIfBug } from '../../base/index.ts';
 import { type Clock, type Disk, type Log, type Random, randomHex } from '../../ports/index.ts';
 import { manifestPath } from '../manifest/manifest-reader.ts';
 import type { Manifest } from '../manifest/manifest-file.ts';
@@ -57,7 +57,7 @@ function removeWhere(disk: Disk, log: Log, isChosen: (name: string) => boolean):
     }
   } catch (error) {
     reportIfBug(error);
-    log.warn('snapshot-not-removed', { reason: String(error) });
+    log.warn('snapshot-not-removed', { reason: errorMessage(error) });
   }
 }
 

@@ -1,7 +1,7 @@
 // Has the jobs of a flush or a merge written, and commits their parts with one edit of MANIFEST: all or none. After a mismatch, all jobs
 // run again (part/mismatch.ts). Jobs go to the pool of
 // writers (writer-pool.ts). On a small machine they run in the compactor's own thread, where a merge pauses for all other work.
-import { reportIfBug, RpcPeer, runWithoutPause } from '../../base/index.ts';
+import { errorMessage, reportIfBug, RpcPeer, runWithoutPause } from '../../base/index.ts';
 import type { Channel, Clock, Disk, Log } from '../../ports/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { Attempts, Mismatch, removeUnfinishedParts, type RewriteTerms } from '../part/index.ts';
@@ -132,7 +132,7 @@ export class Writers {
       removeUnfinishedParts(this.#options.disk, jobId);
     } catch (error) {
       reportIfBug(error);
-      this.#options.log.warn('part-not-removed', { reason: String(error) });
+      this.#options.log.warn('part-not-removed', { reason: errorMessage(error) });
     }
   }
 }

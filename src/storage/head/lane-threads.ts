@@ -3,7 +3,7 @@
 //
 // The threads start with the first work that is worth them, and end when there has been none for a while. The ingester makes every call
 // that no thread takes. It therefore never depends on one, unless that dies in the middle of a call.
-import { minuteMs, present, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
+import { errorMessage, minuteMs, present, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
 import { type Channel, type Clock, type Log, sleep, type WorkerHandle } from '../../ports/index.ts';
 import { HeadKernel, type LaneRunner, type LaneWork } from '../../wasm/index.ts';
 import { LaneBoard } from './lane-board.ts';
@@ -88,7 +88,7 @@ export class LaneThreads implements LaneRunner {
     void handle.ended.then((error) => {
       peer.close('the thread has ended');
       if (error === undefined) return;
-      this.#options.log.warn('lane-thread-ended', { reason: String(error) });
+      this.#options.log.warn('lane-thread-ended', { reason: errorMessage(error) });
       this.#isResting = true;
       this.stop();
       return undefined;

@@ -1,6 +1,6 @@
 // The generation that accepts writes: opens it in the head and in the WAL, freezes it when it has reached a limit, and hands it to the
 // flusher. There is none while the memory or the disk is full; the next write then tries to open one.
-import { hasCode, reportIfBug, TimbalaError } from '../../base/index.ts';
+import { errorMessage, hasCode, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
 import type { Generation, GenerationEnd, Generations } from '../head/generations.ts';
 import type { LogWriter } from '../log/log-writer.ts';
@@ -108,7 +108,7 @@ export class ActiveGeneration {
 
   /** To be called when a write to the WAL of this generation, or of an earlier one, has failed. */
   recoverFromFailedWrite(generation: number, error: unknown): void {
-    this.#options.log.error('log-write-failed', { generation, reason: String(error) });
+    this.#options.log.error('log-write-failed', { generation, reason: errorMessage(error) });
     const failed = this.#options.generations.live.find(({ number }) => number === generation);
     if (failed) failed.isUnlogged = true;
     if (this.#generation === failed) this.#freeze('write-failed');
@@ -132,7 +132,7 @@ export class ActiveGeneration {
     } catch (error) {
       reportIfBug(error);
       // Until the flush has freed memory, writes are refused with the reason.
-      if (!hasCode(error, 'HEAD_MEMORY_FULL')) log.warn('generation-not-opened', { reason: String(error) });
+      if (!hasCode(error, 'HEAD_MEMORY_FULL')) log.warn('generation-not-opened', { reason: errorMessage(error) });
     }
   }
 }

@@ -1,6 +1,6 @@
 // Turns the histograms, start timestamps and exemplars of a write request into samples of companion series (src/model/companions.ts).
 // Requests without them are left as they are.
-import { hasCode, TimbalaError } from '../../base/index.ts';
+import { errorMessage, hasCode, TimbalaError } from '../../base/index.ts';
 import { companionOf, decodeLabels, encodeLabels, standInBitsOf, type ValueKind } from '../../model/index.ts';
 import {
   bodyBytesMax,
@@ -45,7 +45,7 @@ export class Companions {
         // Also thrown for a series that has as many labels as allowed: its companion needs one more.
         const reason = hasCode(error, 'HEAD_BAD_LABELS') ? 'LABELS_INVALID' : 'HISTOGRAM_INVALID';
         if (reason === 'HISTOGRAM_INVALID' && !hasCode(error, reason)) throw error;
-        rejections.push({ reason, text: String(error), samplesCount: 1 });
+        rejections.push({ reason, text: errorMessage(error), samplesCount: 1 });
       }
     }
     return { columns: withStandIns(columns, histograms), histograms };

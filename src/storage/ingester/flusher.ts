@@ -4,7 +4,15 @@
 //
 // A drop of partitions waits for the flush of all earlier generations, and later generations wait for the drop. If one were flushed before,
 // the drop would hide its samples too.
-import { hasCode, isInterruption, reportIfBug, type RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
+import {
+  errorMessage,
+  hasCode,
+  isInterruption,
+  reportIfBug,
+  type RpcPeer,
+  secondMs,
+  TimbalaError,
+} from '../../base/index.ts';
 import { type Clock, type Disk, type Log, sleep } from '../../ports/index.ts';
 import { type Generation, type Generations, handlesOf } from '../head/generations.ts';
 import { listSegments } from '../log/log-reader.ts';
@@ -160,7 +168,7 @@ export class Flusher {
         reportIfBug(error);
         if (isInterruption(error) || isClosing()) break;
         if (hasCode(error, 'WRITER_DIED')) generations.readerDied();
-        log.error('flush-failed', { generation, reason: String(error), retryMs });
+        log.error('flush-failed', { generation, reason: errorMessage(error), retryMs });
         await this.#rest();
       }
     }
@@ -184,7 +192,7 @@ export class Flusher {
       noteProgress(disk, ingester, { flushedGeneration });
     } catch (error) {
       reportIfBug(error);
-      log.warn('log-not-removed', { flushedGeneration, reason: String(error) });
+      log.warn('log-not-removed', { flushedGeneration, reason: errorMessage(error) });
     }
   }
 }

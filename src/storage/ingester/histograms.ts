@@ -1,6 +1,6 @@
 // Checks the native histograms of a write request and encodes them for storage and for other nodes. All protocols use this one place.
 // Nearly all requests have none. The wire kernel has converted the usual ones already.
-import { ByteWriter, errorMessage, hasCode } from '../../base/index.ts';
+import { ByteWriter, errorText, hasCode } from '../../base/index.ts';
 import { standInBitsOf, writeHistogram } from '../../model/index.ts';
 import type { ConvertedHistogram, SentHistogram, SeriesBody } from '../../wasm/index.ts';
 import type { WriteRejection } from '../contracts.ts';
@@ -29,7 +29,7 @@ export function encodeHistograms(
       valid.push({ ref, timestampMs: Number(timestampMs), encoded, standInBits });
     } catch (error) {
       if (!hasCode(error, 'HISTOGRAM_INVALID')) throw error;
-      example ??= `series ${describe(ref)}: ${errorMessage(error).replace(/^\w+: /, '')}`;
+      example ??= `series ${describe(ref)}: ${errorText(error)}`;
     }
   }
   if (example !== undefined) {

@@ -6,7 +6,9 @@
 import { defaultTenant, type DropReach, type WriteSender, type WriteTerms } from '../../model/index.ts';
 import {
   type ErrorCode,
+  errorMessage,
   hasCode,
+  nothingStored,
   reportIfBug,
   RpcPeer,
   secondMs,
@@ -183,7 +185,7 @@ export class Ingester {
     } catch (error) {
       // The node also starts with a full disk. The next write tries again to open a generation.
       if (!isRefusedByDisk(error)) throw error;
-      options.log.warn('generation-not-opened', { reason: String(error) });
+      options.log.warn('generation-not-opened', { reason: errorMessage(error) });
     }
     this.replayed = this.#replay(segments, missing);
     this.replayed.catch(reportIfBug); // onFatal reports it, and callers that await `replayed` get it too
@@ -350,7 +352,11 @@ export class Ingester {
 
   #busy(reason: string): TimbalaError {
     this.#totals.busy++;
-    return new TimbalaError('LANE_BUSY', `${reason}; nothing was stored, send the samples again`);
+    return new TimbalaError('LANE_BUSY', {
+      what: reason,
+      consequence: nothingStored,
+      remedy: 'send the samples again',
+    });
   }
 
   #activeOrBusy(): Generation {
@@ -540,7 +546,7 @@ export class Ingester {
     this.#decoder.close();
     await this.#log.endGeneration().catch((error: unknown) => {
       reportIfBug(error);
-      this.#options.log.error('log-not-closed', { reason: String(error) });
+      this.#options.log.error('log-not-closed', { reason: errorMessage(error) });
     });
     await this.replayed.catch(reportIfBug);
     this.#laneThreads?.stop();

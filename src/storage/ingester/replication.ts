@@ -17,7 +17,7 @@ import {
   type ReceivedSamples,
   type SamplesPayload,
 } from '../../model/index.ts';
-import { assert, hasCode, mib, TimbalaError } from '../../base/index.ts';
+import { assert, hasCode, mib, nothingStored, TimbalaError } from '../../base/index.ts';
 import { bodyBytesMax, rejectedRef, type SeriesBody, type WireBatch } from '../../wasm/index.ts';
 import type { ActiveSeries } from '../active-series/active-series.ts';
 import type { AdmissionTerms } from '../active-series/admission.ts';
@@ -122,7 +122,7 @@ export class IngesterReplication {
    */
   decode(body: Uint8Array, taken: WriteTerms = {}, answers?: AdmissionTerms['answers']): DecodedRequest {
     if (this.#kept.isFull) {
-      throw new TimbalaError('LANE_BUSY', 'too many requests wait for other nodes; nothing was stored, send it again');
+      throw busy('too many requests wait for other nodes');
     }
     const { ingest } = this.#host;
     return this.#host.withHead((live) => {
@@ -333,7 +333,7 @@ export class IngesterReplication {
     while (!cells) {
       await this.#deletes.changed;
       if (this.#deletes.count > count) {
-        throw new TimbalaError('LANE_BUSY', 'series were deleted while this waited; nothing was stored, send it again');
+        throw busy('series were deleted while this waited');
       }
       cells = this.#appendNow(origin, stageBatch, own);
     }
@@ -411,3 +411,6 @@ function isSameSet(a: Uint16Array, b: Uint16Array): boolean {
   const inA = new Set(a);
   return b.every((group) => inA.has(group));
 }
+
+const busy = (what: string): TimbalaError =>
+  new TimbalaError('LANE_BUSY', { what, consequence: nothingStored, remedy: 'send it again' });

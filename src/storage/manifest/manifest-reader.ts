@@ -2,7 +2,7 @@
 // other file has it. If both are damaged, this uses what is readable of the better one, and `isComplete` is false. The parts then provide
 // the rest (compactor/part-recovery.ts). Changes nothing on disk.
 import { crc32 } from 'node:zlib';
-import { errorMessage } from '../../base/index.ts';
+import { codeOf } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { DamageReport } from '../contracts.ts';
 import { isNewerFormat, newerFormat } from '../newer-format.ts';
@@ -174,7 +174,7 @@ function applyRecord(state: ManifestState, payload: Uint8Array, path: string, is
     return true;
   } catch (error) {
     if (isNewerFormat(error)) throw error;
-    if (!/^(?:MANIFEST_CORRUPT|DECODE_)/.test(errorMessage(error))) throw error;
+    if (!/^(?:MANIFEST_CORRUPT|DECODE_)/.test(codeOf(error))) throw error;
     return false;
   }
 }

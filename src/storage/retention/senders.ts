@@ -1,6 +1,6 @@
 // Finds out until when senders have stored samples. This shows whether the node's clock runs ahead. The node's own metrics have timestamps
 // from that clock, and so have the results of rules. Parts that hold only those do not count.
-import { mib, reportIfBug } from '../../base/index.ts';
+import { errorMessage, mib, reportIfBug } from '../../base/index.ts';
 import { Matcher, nameMatcher, ownJob } from '../../model/index.ts';
 import type { Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
@@ -54,7 +54,7 @@ export class SendersTime {
     } catch (error) {
       reportIfBug(error);
       // An older part is used instead, so more samples are kept, not fewer. Queries report the damage.
-      this.#log.debug('part-not-asked', { path, reason: String(error) });
+      this.#log.debug('part-not-asked', { path, reason: errorMessage(error) });
       return false;
     }
   }

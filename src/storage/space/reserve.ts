@@ -6,7 +6,7 @@
 // there is almost no free space besides it, writes are refused.
 //
 // Other releases ignore the file. All state is on the disk itself, so every thread can check it.
-import { hasCode, kib, mib, reportIfBug, TimbalaError } from '../../base/index.ts';
+import { hasCode, kib, mib, nothingStored, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 
 const path = 'reserve';
@@ -35,10 +35,11 @@ export function hasRoom(disk: Disk): boolean {
 
 /** The error for clients. */
 export function diskFull(): TimbalaError {
-  return new TimbalaError(
-    'DISK_FULL',
-    'the disk is full; nothing was stored, send the samples again. Free some space, or lower --retention; writes then continue',
-  );
+  return new TimbalaError('DISK_FULL', {
+    what: 'the disk is full',
+    consequence: nothingStored,
+    remedy: 'send the samples again. Free some space, or lower --retention; writes then continue',
+  });
 }
 
 /** Runs `work`. While it finds the disk full, frees more and more of the reserve and runs it again. */

@@ -1,6 +1,6 @@
 // The token of a job that uses OAuth 2, with the grant for clients (RFC 6749, 4.4). All its targets share one. It stays in use until
 // it expires or there is a new one, so neither a target that refuses it nor an issuer that fails takes other targets down.
-import { errorText, hourMs, minuteMs, reportIfBug, secondMs } from '../../base/index.ts';
+import { composeText, errorFields, hourMs, minuteMs, reportIfBug, secondMs } from '../../base/index.ts';
 import type { ClientOptions, Clock, HttpClient, HttpClientAnswer } from '../../ports/index.ts';
 import type { ClientSettings } from '../client-settings.ts';
 import type { LogInSettings } from '../log-in.ts';
@@ -87,8 +87,8 @@ export class SharedToken {
     const fail = (cause: unknown): never => {
       reportIfBug(cause);
       request.endMs = startMs + timeoutMs;
-      const reason = errorText(cause).replace(/^https?:\S+ /, '');
-      throw new Error(`no token from ${maskedUrl(this.#given.token_url)}: ${reason}`, { cause });
+      const place = `no token from ${maskedUrl(this.#given.token_url)}`;
+      throw new Error(composeText({ ...errorFields(cause), place }), { cause });
     };
     const request = { header: this.#fetch().then(take, fail), endMs: Infinity };
     return (this.#request = request).header;

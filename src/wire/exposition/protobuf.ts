@@ -1,6 +1,6 @@
 // Makes samples of an answer in Prometheus's protobuf format. A series is found in the layout by the raw bytes of its labels, so only
 // those of a new one are decoded.
-import { ByteReader, errorText, kib, type Steps, TimbalaError } from '../../base/index.ts';
+import { ByteReader, errorFields, kib, type Steps, TimbalaError } from '../../base/index.ts';
 import { metricNameLabel } from '../../model/index.ts';
 import { FieldReader } from '../field-reader.ts';
 import { boundText, inQuotes, type TextLabels, TextProblem } from '../text/index.ts';
@@ -44,7 +44,7 @@ export function* readProtobuf(body: Uint8Array, samples: ExposedSamples): Steps<
     }
   } catch (error) {
     if (!(error instanceof TextProblem || error instanceof TimbalaError)) throw error;
-    throw new TextProblem(`${place}: ${errorText(error).replace(/ of the request; .*/, '')}`);
+    throw new TextProblem(`${place}: ${errorFields(error).what}`);
   }
   return metadata;
 }

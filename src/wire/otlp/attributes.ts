@@ -1,6 +1,6 @@
 // Reads attributes of OTLP. Their values may have any type, and become the same strings as in Prometheus.
 import { compareUtf8 } from '../../model/index.ts';
-import { TimbalaError } from '../../base/index.ts';
+import { nothingStored, TimbalaError } from '../../base/index.ts';
 import type { FieldReader } from '../field-reader.ts';
 
 export interface Attribute {
@@ -50,7 +50,10 @@ function readKeyValue(reader: FieldReader, depth: number): { key: string; value:
 
 function readAnyValue(reader: FieldReader, depth: number): AnyValue {
   if (depth > depthMax) {
-    throw new TimbalaError('WIRE_CORRUPT', `an attribute has more than ${depthMax} levels; nothing was stored`);
+    throw new TimbalaError('WIRE_CORRUPT', {
+      what: `an attribute has more than ${depthMax} levels`,
+      consequence: nothingStored,
+    });
   }
   let value: AnyValue = null;
   while (reader.next()) {

@@ -1,7 +1,7 @@
 // Converts OTLP in JSON to protobuf, so that both use the same translation. It follows proto3's JSON mapping: names in
 // camel case or as in the schema, 64-bit integers as strings or numbers, null for missing fields. As OTLP defines,
 // trace ids are hexadecimal. Only fields that messages.ts reads are converted.
-import { ByteWriter, TimbalaError } from '../../base/index.ts';
+import { ByteWriter, nothingStored, TimbalaError } from '../../base/index.ts';
 import { wireTypes } from '../field-writer.ts';
 
 type Scalar =
@@ -143,7 +143,11 @@ function parse(text: string, reviver?: typeof keepDigits): unknown {
   try {
     return JSON.parse(text, reviver);
   } catch (cause) {
-    throw new TimbalaError('WIRE_CORRUPT', `the body is not JSON: ${String(cause)}; nothing was stored`, { cause });
+    throw new TimbalaError(
+      'WIRE_CORRUPT',
+      { what: `the body is not JSON: ${String(cause)}`, consequence: nothingStored },
+      { cause },
+    );
   }
 }
 
@@ -275,5 +279,8 @@ function wrong(name: string, expected: string, value: unknown): TimbalaError {
   // A list or an object may be nested too deeply to be printed.
   const isNested = typeof value === 'object' && value !== null;
   const found = isNested ? (Array.isArray(value) ? 'a list' : 'an object') : String(JSON.stringify(value)).slice(0, 50);
-  return new TimbalaError('WIRE_CORRUPT', `${name} must be ${expected}, but it is ${found}; nothing was stored`);
+  return new TimbalaError('WIRE_CORRUPT', {
+    what: `${name} must be ${expected}, but it is ${found}`,
+    consequence: nothingStored,
+  });
 }

@@ -1,7 +1,7 @@
 // Translates an OTLP metrics request to remote write 2.0, so that it can be stored like any other write. Names, labels
 // and series are the same as in Prometheus 3.16 with the same settings. Invalid data points and metrics are refused one
 // by one, and the rest is translated. Unlike in Prometheus, deltas of one series and millisecond are added up.
-import { errorMessage, hasCode, minuteMs } from '../../base/index.ts';
+import { errorText, hasCode, minuteMs } from '../../base/index.ts';
 import type { MetricMetadata } from '../../wasm/index.ts';
 import { type OtlpRefusalReason, otlpRefusalReasons } from '../otlp-answers.ts';
 import type { Attribute } from './attributes.ts';
@@ -134,7 +134,7 @@ class Translator {
       } catch (error) {
         const reason = otlpRefusalReasons.find((each) => hasCode(error, each));
         if (!reason) throw error;
-        this.#refuse(reason, metric, 1, errorMessage(error).replace(`${reason}: `, ''));
+        this.#refuse(reason, metric, 1, errorText(error));
       }
     }
   }

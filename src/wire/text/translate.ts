@@ -1,6 +1,6 @@
 // Translates text that was sent over HTTP to bodies of remote write. The whole text is read before anything is written,
 // so a request with a bad line stores nothing.
-import { mib, TimbalaError } from '../../base/index.ts';
+import { mib, nothingStored, TimbalaError } from '../../base/index.ts';
 import { readOpenMetrics } from './openmetrics.ts';
 import { TextProblem } from './problem.ts';
 import { SampleSender } from './sample-sender.ts';
@@ -42,7 +42,7 @@ export async function translateText(text: Uint8Array, terms: TextTerms, bytesMax
   const source = new TextSource(chunks(), { mayBeCut: false });
   const samples = new SampleSender({ labels: terms.labels, replacesLabels: true, samplesMax: bodySamplesMax, send });
   const refuse = (line: number, what: string): TimbalaError =>
-    new TimbalaError('TEXT_INVALID', `line ${line}: ${what}; nothing was stored`);
+    new TimbalaError('TEXT_INVALID', { what: `line ${line}: ${what}`, consequence: nothingStored });
   if (text[0] === 0x1f && text[1] === 0x8b)
     throw refuse(1, 'the text is compressed; send gzip with Content-Encoding: gzip');
   try {
