@@ -128,12 +128,16 @@ async function rules(trial: Trial): Promise<void> {
   for (const server of servers) server.takeFiles({ files: (port) => ({ ...targets.files(port), ...noRules }) });
   await sleep(2 * size.scrapeIntervalMs);
   const usual = await site.spent(() => sleep(size.scrapeIntervalMs));
+  trial.add('load without rules', 'cores', usual.cpuMs.reduce((sum, each) => sum + each) / usual.elapsedMs);
   for (const server of servers) server.takeFiles(targets);
   await sleep(2 * size.ruleIntervalMs);
   for (let round = 0; round < options.rounds; round++) {
     const before = await store.counter('timbala_rule_evaluations_total');
-    report(trial, await site.spent(() => sleep(size.ruleIntervalMs), usual));
-    trial.add('evaluations', 'rules', (await store.counter('timbala_rule_evaluations_total')) - before);
+    const spent = await site.spent(() => sleep(size.ruleIntervalMs), usual);
+    const evaluationsCount = (await store.counter('timbala_rule_evaluations_total')) - before;
+    trial.add('evaluations', 'rules', evaluationsCount);
+    // A site that is too busy to evaluate anything would seem to have the cheapest rules.
+    if (evaluationsCount > 0) report(trial, spent);
   }
   trial.add('evaluations missed', 'groups', await store.counter('timbala_rule_slots_missed_total'));
 }
