@@ -88,7 +88,7 @@ export class Scraper {
       outbox,
       stored: new StoredScrapes(ports, this.#pacer),
       rooms: { answers, layouts },
-      counts: { up: 0, down: 0, missed: 0, takeovers: 0, samples: 0, underWay: 0 },
+      counts: { up: 0, down: 0, missed: 0, takeovers: 0, samples: 0, underWay: 0, ending: 0 },
       isStopping: false,
       twinsOf: ({ target }) =>
         (this.#bySeries.get(seriesKeyOf(target)) ?? []).filter(
@@ -172,7 +172,7 @@ export class Scraper {
     return run;
   }
 
-  /** Hands all targets to the other members as soon as they can take them, and finishes the scrapes that are under way. */
+  /** Hands all targets over as soon as other members can take them. Then it finishes its scrapes, and marks the targets that are gone. */
   async stop(): Promise<void> {
     const { clock, team, counts, outbox } = this.context;
     const longestMs = this.runs.values().reduce((longest, { target }) => Math.max(longest, target.intervalMs), 0);
@@ -183,7 +183,13 @@ export class Scraper {
     this.watch.stop();
     team.beat();
     const endMs = clock.monotonicMs() + stopMsMax;
-    while ((counts.underWay > 0 || outbox.isBusy) && clock.monotonicMs() < endMs) await sleep(clock, 20);
+    const waitWhile = async (isBusy: () => boolean): Promise<void> => {
+      while (isBusy() && clock.monotonicMs() < endMs) await sleep(clock, 20);
+    };
+    await waitWhile(() => counts.underWay > 0);
+    for (const run of this.runs.values())
+      if (run.isGone && team.agreesOnJobOf(run.target, this.pools.get(run.target.job.name)?.digest)) run.endEarly();
+    await waitWhile(() => counts.ending > 0 || outbox.isBusy);
     team.stop();
   }
 }

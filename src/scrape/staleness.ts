@@ -35,10 +35,14 @@ export const knownSlotsOf = (known: KnownScrapes, answerHash?: number): number[]
 export const isContinued = (own: ScrapeSummary, other: ScrapeSummary | undefined): boolean =>
   other !== undefined && other.slotMs > own.slotMs && other.seriesHash === own.seriesHash;
 
-export type TargetPresence =
-  | { readonly state: 'discovered' }
-  /** A target that is `gone` may still come back. `goneMs` is the first slot that no member has stored, where its markers belong. */
-  | { readonly state: 'gone' | 'ended'; readonly goneMs: number };
+export interface TargetAbsence {
+  /** A target that is `gone` may still come back. */
+  readonly state: 'gone' | 'ended';
+  /** The first slot that no member has stored, where the markers belong. */
+  readonly goneMs: number;
+}
+
+export type TargetPresence = { readonly state: 'discovered' } | TargetAbsence;
 
 export interface AbsentSlot {
   readonly slotMs: number;
@@ -53,7 +57,7 @@ export interface AbsentSlot {
 export function afterAbsence(
   before: TargetPresence,
   { slotMs, intervalMs, rank = 0, storedMs }: AbsentSlot,
-): TargetPresence {
+): TargetAbsence {
   assert(before.state !== 'ended', 'a target must end only once');
   const absentMs = before.state === 'gone' ? before.goneMs : slotMs;
   // Each member discovers for itself, so another may still scrape the target.

@@ -20,6 +20,7 @@ import {
   type KnownScrapes,
   knownSlotsOf,
   knowsSeriesAt,
+  type TargetAbsence,
   type TargetPresence,
 } from './staleness.ts';
 import { lookBackMs, type StoredScrapes } from './stored-scrapes.ts';
@@ -32,7 +33,7 @@ export interface RunContext {
   readonly outbox: ScrapeOutbox;
   readonly stored: StoredScrapes;
   readonly rooms: Readonly<Record<'answers' | 'layouts', SharedRoom>>;
-  readonly counts: Record<'up' | 'down' | 'missed' | 'takeovers' | 'samples' | 'underWay', number>;
+  readonly counts: Record<'up' | 'down' | 'missed' | 'takeovers' | 'samples' | 'underWay' | 'ending', number>;
   isStopping: boolean;
   /** Also those that have just gone. */
   twinsOf(run: TargetRun): TargetRun[];
@@ -273,16 +274,32 @@ export class TargetRun {
   }
 
   #passAbsent(slotMs: number): void {
+    this.#presence = this.#absenceAt(slotMs);
+    if (this.#presence.state === 'ended') this.#end(this.#presence.goneMs);
+  }
+
+  /**
+   * For a node that stops, if no member has the target any more. Its next process will not know the target, and in a rolling restart the
+   * other owners may stop before their turns too. So it marks at once, if need be at a slot that is still to come.
+   */
+  endEarly(): void {
+    if (this.#presence.state === 'ended') return;
+    const nowMs = this.#context.team.clock.nowMs();
+    const { goneMs } = this.#absenceAt(this.slots.from(nowMs));
+    // By a later slot, queries no longer show the series anyway.
+    if (goneMs < nowMs + lookBackMs) this.#end(goneMs);
+  }
+
+  #absenceAt(slotMs: number): TargetAbsence {
     const { duty, slots } = this;
     // After a restart, the target may go before this node has had a slot of it.
     duty.rank ??= this.#context.team.rankOf(this.target);
     const slot = { slotMs, intervalMs: slots.intervalMs, rank: duty.rank, storedMs: duty.stored?.slotMs };
-    this.#presence = afterAbsence(this.#presence, slot);
-    if (this.#presence.state === 'ended') this.#end(this.#presence.goneMs);
+    return afterAbsence(this.#presence, slot);
   }
 
   #end(goneMs: number): void {
-    const { team, twinsOf } = this.#context;
+    const { team, twinsOf, counts } = this.#context;
     // Other members may learn much later that the target is gone, and go on writing the series of its twins until then.
     for (const twin of twinsOf(this)) twin.aloneSinceMs = team.clock.nowMs() + (team.isAlone ? 0 : lookBackMs);
     const ending = endingOf({
@@ -294,7 +311,10 @@ export class TargetRun {
       twinHashes: this.#livingTwins.flatMap(({ last, duty }) => (last ?? duty.stored)?.seriesHash ?? []),
     });
     if (ending === 'continued-by-twin') team.note(this.target, 'ended', goneMs);
-    if (ending === 'mark') this.#inBackground(this.#markAll(goneMs, this.#known, this.layout));
+    if (ending === 'mark') {
+      counts.ending++;
+      this.#inBackground(this.#markAll(goneMs, this.#known, this.layout).finally(() => counts.ending--));
+    }
     this.#forgetScrape();
   }
 

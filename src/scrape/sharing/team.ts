@@ -235,6 +235,12 @@ export class ScrapeTeam {
     return isCutOff ? this.#responding(target, candidates.slice(0, ownersCount)) : responding.slice(0, ownersCount);
   }
 
+  /** Whether no responding member has other targets in this target's job. `digest` is undefined if this node has lost the job. */
+  agreesOnJobOf(target: ScrapeTarget, digest: number | undefined): boolean {
+    const others = this.#responding(target).filter((name) => name !== this.self);
+    return others.every((name) => this.heard.get(name)?.jobs.get(target.job.name) === digest);
+  }
+
   /** Undefined if this node is not an owner. */
   rankOf(target: ScrapeTarget): number | undefined {
     const rank = this.ownersOf(target).indexOf(this.self);
