@@ -9,6 +9,8 @@ export const pagesFolder = join(root, 'site', 'build', 'pages');
 function placeOf(path) {
   const place = path.startsWith('docs/') ? path.slice('docs/'.length) : `repository/${path}`;
   if (isFolder(path)) return posix.join(place, 'index.md');
+  // A page about an index must not take the place of its folder's list.
+  if (path.endsWith('/index.md')) return place.replace(/\.md$/, '-page.md');
   // VitePress takes a link to a file of an unknown type for one to a page.
   return /\.(?:md|png|json|ya?ml)$/.test(path) ? place.replace(/\bREADME\.md$/, 'index.md') : `${place}.txt`;
 }
@@ -27,9 +29,11 @@ export function layOutPages() {
   }
 }
 
+const isListed = (path) => isPage(path) && !path.endsWith('/README.md');
+
 function sidebarItem(path) {
   const item = { text: titleOf(path), link: `/${placeOf(path)}` };
-  return isFolder(path) ? { ...item, collapsed: true, items: filesOf(path).filter(isPage).map(sidebarItem) } : item;
+  return isFolder(path) ? { ...item, collapsed: true, items: filesOf(path).filter(isListed).map(sidebarItem) } : item;
 }
 
 export const sidebar = () => chapters().map(({ title, paths }) => ({ text: title, items: paths.map(sidebarItem) }));

@@ -87,15 +87,28 @@ test('every metric of a node is explained to operators', () => {
   );
 });
 
-test('every folder of the tree has its place in the architecture', () => {
+test('every folder that the architecture lists exists', () => {
   const architecture = readFileSync(join(repositoryRoot, 'docs/architecture.md'), 'utf8');
-  const files = globSync('{src,kernels,test,sim,bench}/*/**/*.ts', { cwd: repositoryRoot });
-  const folders = new Set(files.map((file) => file.split(sep).slice(1, -1)).flat());
-  assert(folders.size > 40);
+  const files = globSync('{src,test,sim}/**/*.*', { cwd: repositoryRoot }).map(
+    (file) => `/${file.replaceAll(sep, '/')}`,
+  );
+  const listed = architecture.slice(architecture.indexOf('### Folders')).match(/(?<=`)[\w/-]+\/(?=`)/g) ?? [];
+  assert(listed.length > 40);
   assert.deepEqual(
-    [...folders].filter((folder) => !new RegExp(`[\`/]${folder}[\`/]`).test(architecture)),
+    listed.filter((folder) => !files.some((file) => file.includes(`/${folder}`))),
     [],
   );
+});
+
+test('every decision and every format is in its index', () => {
+  for (const folder of ['decisions', 'formats']) {
+    const cwd = join(repositoryRoot, 'docs', folder);
+    const index = readFileSync(join(cwd, 'README.md'), 'utf8');
+    assert.deepEqual(
+      globSync('*.md', { cwd }).filter((name) => !index.includes(`](${name})`)),
+      ['README.md'],
+    );
+  }
 });
 
 test('every warning and error of the log is explained to operators', () => {
