@@ -73,6 +73,7 @@ export const gateFiles = [
   'sim/membership.long.test.ts',
   'sim/rules/rules.long.test.ts',
   'sim/scrape/scrape.long.test.ts',
+  'test/life/failover.long.test.ts',
   'test/life/same-each-time.long.test.ts',
 
   // Members form one cluster, replicate, and repair each other.

@@ -7,11 +7,7 @@ const scenario = scenariosWith({
   'an early slot that hides its outage': ['rules/failover/gaps.ts', 'slotMs === firstEarlyMs', 'false'],
   'a claim for a held slot': ['rules/runner.ts', "when === 'at-once'", "when === 'at-once' || phase === 'hold'"],
   'long work without a sign of life': ['rules/failover/heartbeat.ts', 'signsOfLife.extendTo(turn.slotAt(nowMs))', '0'],
-  'signs of life that begin a slot late': [
-    'rules/failover/heartbeat.ts',
-    'wasHealthyAt(this.health, currentMs)',
-    'false',
-  ],
+  'a late sign of life': ['rules/failover/heartbeat.ts', 'wasHealthyAt(this.health, currentMs)', 'false'],
   'an acknowledged claim that counts as failed': [
     'rules/progress.ts',
     "isAcknowledged ? 'left' : 'failed'",
@@ -69,20 +65,16 @@ scenario('a restart during a slow catch-up holds no alert', ['long work without 
   assert.deepEqual(stage.notifications, ['190 firing', '302 firing', '315 resolved']);
 });
 
-scenario(
-  'a catch-up that outlasts the turn of a standby is no outage',
-  ['signs of life that begin a slot late'],
-  async () => {
-    const stage = await RuleStage.start({ highUntil: 250 });
-    stage.now('kill', 0);
-    stage.hang(2);
-    // The slots 60 and 240, and then the two between them. The last begins just after the slot 300, and before its turn.
-    stage.slowDown(1, 190, 0, 40, 50);
-    await stage.at(345, 'start', 0);
-    await stage.finish(350);
-    assert.deepEqual(stage.notifications, ['260 firing', '345 resolved']);
-  },
-);
+scenario('a catch-up that outlasts the turn of a standby is no outage', ['a late sign of life'], async () => {
+  const stage = await RuleStage.start({ highUntil: 250 });
+  stage.now('kill', 0);
+  stage.hang(2);
+  // The slots 60 and 240, and then the two between them. The last begins just after the slot 300, and before its turn.
+  stage.slowDown(1, 190, 0, 40, 50);
+  await stage.at(345, 'start', 0);
+  await stage.finish(350);
+  assert.deepEqual(stage.notifications, ['260 firing', '345 resolved']);
+});
 
 scenario('a slow query that fails is no outage', ['an acknowledged claim that counts as failed'], async () => {
   const stage = await RuleStage.start({ highUntil: 100 });

@@ -1,8 +1,8 @@
 // A machine with a whole node: the product's own code from `startNode` down, over a simulated disk, clock, network and bucket.
 import { filesOf } from '../../sim/scrape/written.ts';
 import { errorMessage, gib, SeededRandom, TimbalaError } from '../../src/base/index.ts';
-import { NodeAesGcm, NodeHashes, operatorFiles, settingChecks } from '../../src/node/index.ts';
-import type { HttpClient, Log, StreamingClient } from '../../src/ports/index.ts';
+import { NodeAesGcm, NodeHashes, settingChecks } from '../../src/node/index.ts';
+import type { Log, OperatorFiles } from '../../src/ports/index.ts';
 import { type NodeConfig, type StartedNode, startNode } from '../../src/server/index.ts';
 import { loadTestModules } from '../fixtures/wasm/modules.ts';
 import { SimDisk } from '../../sim/disk.ts';
@@ -13,12 +13,15 @@ import { BlockingWorkers } from './workers.ts';
 
 /** A shared promise would keep every dead node that waits for it in memory. */
 const never = (): Promise<never> => new Promise(() => undefined);
-const notSent = () => Promise.reject(new TimbalaError('HTTP_NOT_SENT', 'a life has no other servers'));
-const noClient: HttpClient & StreamingClient = {
-  get: notSent,
-  post: notSent,
-  lookUp: () => Promise.reject(new TimbalaError('DNS_FAILED', 'a life has no names')),
-};
+
+const filesIn = (files: ReadonlyMap<string, string>): OperatorFiles => ({
+  ...filesOf(),
+  readText(path, code = 'CONFIG_FILE') {
+    const text = files.get(path);
+    if (text === undefined) throw new TimbalaError(code, `${path} does not exist`);
+    return text;
+  },
+});
 
 export class Machine {
   readonly host: string;
@@ -58,12 +61,14 @@ export class Machine {
     this.#process = process;
     const isAlive = (): boolean => this.#process === process;
     around.network.restart(host);
+    const clock = around.clockOf(isAlive, () => this.clockOffsetMs);
     const shared = {
-      clock: around.clockOf(isAlive, () => this.clockOffsetMs),
+      clock,
       random: new SimRandom(around.world.random.uint32()),
       log: this.#log(),
       network: around.network.at(host),
-      client: noClient,
+      client: around.servers.clientOf(host, clock),
+      files: filesIn(files),
       hashes: new NodeHashes(),
     };
     const onRequest = (): Promise<void> | void => {
@@ -73,7 +78,6 @@ export class Machine {
     const objects = new ObjectsClient({ places: around.places, clock: around.world.clock, writer, onRequest });
     const threadPorts = {
       ...shared,
-      files: operatorFiles,
       cipher: new NodeAesGcm(),
       checkTls: settingChecks.checkTls,
       openDisk: () => disk,
@@ -88,15 +92,6 @@ export class Machine {
         http: around.web.at(host),
         workers: new BlockingWorkers(threadPorts, objects),
         gossipKeys: async () => [],
-        files: {
-          ...filesOf(),
-          readText(path, code = 'CONFIG_FILE') {
-            const text = files.get(path);
-            if (text === undefined) throw new TimbalaError(code, `${path} does not exist`);
-            return text;
-          },
-          findFiles: (pattern) => [pattern],
-        },
         settingChecks,
         openObjects: objects.open,
         usage: () => ({ cpuSeconds: 1, residentBytes: 1 }),

@@ -1,10 +1,11 @@
-// What all processes of a life share: virtual time, the network, the places for objects, and what they have done wrong.
+// What all processes of a life share: virtual time, the network, other servers, the places for objects, and what they have done wrong.
 import { hash } from 'node:crypto';
 import { minuteMs, secondMs } from '../../src/base/index.ts';
 import type { Clock } from '../../src/ports/index.ts';
 import { SimNetwork } from '../../sim/network.ts';
 import { SimWorld } from '../../sim/world.ts';
 import { Place } from './places.ts';
+import { OtherServers } from './servers.ts';
 import { SimWeb } from './web.ts';
 
 /** The promises that a life checks (README.md). */
@@ -25,6 +26,7 @@ export class Surroundings {
   readonly world: SimWorld;
   readonly network: SimNetwork;
   readonly web = new SimWeb();
+  readonly servers: OtherServers;
   readonly places = new Map<string, Place>();
   /** Gets the logs of nodes and the output of commands. */
   readonly show: (line: string) => void;
@@ -35,6 +37,7 @@ export class Surroundings {
   constructor(seed: number, startMs: number, show: (line: string) => void) {
     this.world = new SimWorld(seed, startMs);
     this.network = new SimNetwork(this.world);
+    this.servers = new OtherServers(this.world.clock);
     this.show = (line) => show(`${new Date(this.nowMs).toISOString()} ${line}`);
   }
 
