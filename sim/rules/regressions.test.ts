@@ -13,7 +13,7 @@ const scenario = scenariosWith({
     "isAcknowledged ? 'left' : 'failed'",
     "'failed'",
   ],
-  'completions in the write of the progress': ['rules/runner.ts', 'turn.areDead.length > 1', 'false'],
+  'completions in the write of the progress': ['rules/runner.ts', 'ownersCount > 1', 'false'],
   'owners that disagree about a slot': ['rules/evaluator.ts', 'agreed(group, rule, next, slotMs, this.#ports)', 'next'],
 });
 

@@ -274,6 +274,7 @@ export class GroupRunner {
   async #evaluate(group: RuleGroup, turn: OwnerTurn, slotMs: number, phase: RecoveryPhase): Promise<OwnEvaluation> {
     const { storage, clock } = this.#ports;
     const startedMs = clock.monotonicMs();
+    // A completion is a sample which says that the results of a rule are stored. Those that tell nothing new wait here for one write.
     const unhurried: RuleSample[] = [];
     const terms = { ...this.#termsOf(group, slotMs), unhurried, isRecovering: phase !== 'normal' };
     if (terms.isRecovering) this.#catchUp.noteOwnEarlySlot(slotMs);
@@ -281,7 +282,8 @@ export class GroupRunner {
       ? this.evaluator.sendAgain(group, terms)
       : this.evaluator.evaluate(group, terms));
     // In a cluster, a write that is cut off may leave any of its samples, and a slot that is done must have its completions.
-    if (turn.areDead.length > 1 && unhurried.length > 0) await storage.append(unhurried.splice(0));
+    const ownersCount = turn.areDead.length;
+    if (ownersCount > 1 && unhurried.length > 0) await storage.append(unhurried.splice(0));
     const durationMs = clock.monotonicMs() - startedMs;
     // If the next slot is due already, it is claimed before this one is stored. Otherwise the next owner would begin it too.
     await this.#heartbeat.coverDueSlot();

@@ -3,7 +3,8 @@
 //
 //   hold      No rule is evaluated, and firing alerts are resent. A result that is too large could never be corrected, and an alert would
 //             fire for old samples.
-//   recovery  Rules are evaluated, but no alert resolves. Like those of the hold, these slots are stored as `early`.
+//   recovery  Rules are evaluated, but no alert resolves. Like those of the hold, these slots are stored as `early`: their samples
+//             may still have been on their way.
 //   normal    The missed and early slots are *owed*: the catch-up evaluates their recording rules.
 import { assert } from '../../base/index.ts';
 import type { Duty } from '../ports.ts';
@@ -75,7 +76,7 @@ export function oldestOwedMs({ owed }: GroupRecovery): number | undefined {
   return owed?.missedMs === undefined ? owed?.earlyMs : earlier(owed.earlyMs, owed.missedMs);
 }
 
-/** The first living owner begins when the phase becomes normal, and the others one after the other. Dead owners get no time. */
+/** The first living owner begins with its first step in the normal phase, and each further one a `catchUpTurnMs` later. */
 export function mayCatchUp({ normalFromMs }: GroupRecovery, { rank, areDead }: Duty, nowMs: number): boolean {
   const livingBeforeCount = areDead.slice(0, rank).filter((isDead) => !isDead).length;
   return normalFromMs === undefined || nowMs >= normalFromMs + livingBeforeCount * catchUpTurnMs;

@@ -10,7 +10,7 @@ export const pollMsOf = (intervalMs: number): number => Math.min(turnMsOf(interv
 /** A runner wakes at least this often, because the wall clock and the owners may change while it sleeps. */
 export const sleepMsMax = 30 * secondMs;
 
-/** How often a runner renews its claim. A claim then survives several writes that are slow. */
+/** How often a busy runner looks for a further slot to claim. It is short beside the minute for which a claim counts. */
 export const heartbeatMs = 10 * secondMs;
 
 /** A longer time between two heartbeats means that a whole one was left out, so the process was paused. */
@@ -20,12 +20,12 @@ export const pauseMsMin = 2 * heartbeatMs;
 export const unclaimedMsOf = (intervalMs: number): number => turnMsOf(intervalMs) / 8;
 
 /**
- * How long after its slot a claim counts. It must last until a heartbeat has claimed the next slot. With two minutes instead of one, an
- * alert that was last sent two minutes earlier could expire in Alertmanager.
+ * How long after its slot a claim counts, before the turns of the two owners are added. It must last until a heartbeat has claimed the
+ * next slot. It is no longer than needed, so that the next owner resends the alerts before Alertmanager lets them expire.
  */
 export const claimValidMsOf = (intervalMs: number): number => Math.max(minuteMs, intervalMs + 2 * heartbeatMs);
 
-/** A longer evaluation renews no claim, so the next owner steps in. If the group has only become slow, that costs one evaluation. */
+/** A longer evaluation claims no further slot, so the next owner steps in. If the group has only become slow, that costs one evaluation. */
 export const overdueMsOf = (intervalMs: number, usualMs: number): number =>
   Math.max(minuteMs, 2 * intervalMs, 3 * usualMs);
 
@@ -47,7 +47,7 @@ export const holdMsOf = (outageMs: number): number => Math.min(outageMs, recover
 /** A sender that sends only one and a half times as fast needs twice the outage. */
 export const recoveryMsOf = (outageMs: number): number => Math.min(recoveryMsMax, 2 * outageMs);
 
-/** The length of a recovery that another owner has begun. The progress may not show the outage, so this covers one of over two minutes. */
+/** The length of a recovery that another owner or process has begun. The progress may not show the outage, so this assumes 135 s. */
 export const sharedRecoveryMs = 270 * secondMs;
 
 /** Each owner leaves missed slots to each living owner before it for this long, which is usually enough to evaluate them all. */

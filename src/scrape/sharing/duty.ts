@@ -17,7 +17,7 @@ export class SlotDuty {
   stored: ScrapeSummary | undefined;
   /** The slot at which another member has marked all series. */
   endedMs: number | undefined;
-  /** As of the latest slot. */
+  /** As of the latest slot at which this node had the target. It stays when the target is gone, even if an earlier owner dies. */
   rank: number | undefined;
   readonly #team: ScrapeTeam;
   readonly #slots: TargetSlots;

@@ -3,7 +3,7 @@
 //
 //   at its turn, it has heard   it
 //   nothing, or `failed`        scrapes
-//   `begun`                     waits, and scrapes if that member falls silent or restarts
+//   `begun`                     waits, and scrapes if that member restarts, or is silent for `patienceMsOf`
 //   `stored`                    does nothing
 //
 // A member says `begun` only when it has connected. So if it can't reach the target, the next owner tries.
