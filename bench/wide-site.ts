@@ -60,17 +60,23 @@ export class WideSite {
     return this.servers[0]?.nowMs() ?? Date.now();
   }
 
-  /** `usual`: what the site has spent in a time without such work. CPU time at that rate is not counted. */
+  /** `usual`: what the site has spent in a time without such work. What it spends at that rate is not counted. */
   async spent(work: () => Promise<unknown>, usual?: Spent): Promise<Spent> {
     const [traffic, before, startMs] = [await this.#traffic(), this.store.cpuSecondsOfEach(), performance.now()];
     await work();
     const elapsedMs = performance.now() - startMs;
-    const usualMs = (i: number): number => (usual ? ((usual.cpuMs[i] ?? 0) * elapsedMs) / usual.elapsedMs : 0);
+    const beyond = (total: number, ofUsual = 0): number =>
+      total - (usual ? (ofUsual * elapsedMs) / usual.elapsedMs : 0);
     const cpuMs = this.store
       .cpuSecondsOfEach()
-      .map((seconds, i) => secondMs * (seconds - (before[i] ?? 0)) - usualMs(i));
+      .map((seconds, i) => beyond(secondMs * (seconds - (before[i] ?? 0)), usual?.cpuMs[i]));
     const { bytes, requestsCount } = await this.#traffic();
-    return { cpuMs, elapsedMs, bytes: bytes - traffic.bytes, requestsCount: requestsCount - traffic.requestsCount };
+    return {
+      cpuMs,
+      elapsedMs,
+      bytes: beyond(bytes - traffic.bytes, usual?.bytes),
+      requestsCount: beyond(requestsCount - traffic.requestsCount, usual?.requestsCount),
+    };
   }
 
   async #traffic(): Promise<Pick<Spent, 'bytes' | 'requestsCount'>> {

@@ -19,11 +19,11 @@ import type { QueryControl, SampleSource, SelectedSeries, Selection } from './qu
 import type { MatrixSeries } from './result.ts';
 import { collectGridMatrix, StretchedMatrix } from './result-collector.ts';
 
-/** The series of all stretches in one read. Their owners aggregate so many in a second or two, even without rollups. */
-const joinedSeriesMax = 1024;
+/** The series of all stretches in one read. Their owners aggregate so many in a few seconds, even without rollups. */
+const joinedSeriesMax = 2048;
 /** The samples of a series in a stretch, if it is scraped every 15 s. */
 const seriesBytesUsual = 3 * mib;
-const fewReadsCount = 4;
+const fewReadsCount = 2;
 
 /** The series for some steps of a query. */
 export interface SelectedSteps {
