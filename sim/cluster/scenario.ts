@@ -386,8 +386,10 @@ class Scenario implements Site {
     const cluster = this.#cluster;
     const { world, checker } = cluster;
     for (const { process } of cluster.machines.values()) process?.store.flush();
-    for (let second = 0; second < 20 && cluster.keepingForeign().length > 0; second++)
-      await world.runSettledUntil(() => false, secondMs);
+    // Hints whose samples were deleted are dropped too. The oracle reads every partition of every node, so each drop would restart it.
+    const isDropping = ({ state }: ClusterNode): boolean => state.hints.deliveredCount + state.dropping.size > 0;
+    const isBusy = (): boolean => cluster.keepingForeign().length > 0 || cluster.actives.some(isDropping);
+    for (let second = 0; second < 20 && isBusy(); second++) await world.runSettledUntil(() => false, secondMs);
     for (const name of cluster.keepingForeign())
       checker.fail('not-healed', world.nowMs, `${name} keeps samples of others`);
   }
