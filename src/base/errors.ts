@@ -24,14 +24,19 @@ export function composeText({ place, what, consequence, remedy }: ErrorFields): 
 /** An error with a stable code in capital letters. Its `message` is the code, a colon, and the text of its fields. */
 export class TimbalaError extends Error {
   readonly code: ErrorCode;
-  readonly fields: ErrorFields;
+  readonly #fields: ErrorFields;
 
   constructor(code: ErrorCode, what: string | ErrorFields, options?: { cause?: unknown }) {
     const fields = typeof what === 'string' ? { what } : what;
     super(`${code}: ${composeText(fields)}`, options);
     this.name = 'TimbalaError';
     this.code = code;
-    this.fields = fields;
+    this.#fields = fields;
+  }
+
+  /** The log prints every property of an error, and this one would repeat the message. */
+  get fields(): ErrorFields {
+    return this.#fields;
   }
 }
 
