@@ -27,9 +27,6 @@ test('the fields cross threads', async () => {
     post: (message) => deliver?.(structuredClone(message)),
     onMessage: (handler) => void (deliver = handler),
   };
-  const handlers = { fail: (_: undefined) => Promise.reject(new TimbalaError('DISK_FULL', fields)) };
-  assert.deepEqual(
-    await new RpcPeer<typeof handlers>(loop, handlers).call('fail', undefined).catch(errorFields),
-    fields,
-  );
+  const handlers = { fail: (given: typeof fields) => Promise.reject(new TimbalaError('DISK_FULL', given)) };
+  assert.deepEqual(await new RpcPeer<typeof handlers>(loop, handlers).call('fail', fields).catch(errorFields), fields);
 });
