@@ -29,17 +29,20 @@ interface Panel {
   readonly query: string;
   readonly rangeMs: number;
   readonly stepMs: number;
+  /** How often a round draws it. One small query would be lost in the variation of the idle load. */
+  readonly drawsCount: number;
 }
 
 const timesUntil = (endMs: number, rangeMs: number, stepMs: number): number[] =>
   Array.from({ length: rangeMs / stepMs }, (_, index) => endMs - rangeMs + (index + 1) * stepMs);
 
-function report({ add }: Trial, { cpuMs, bytes, requestsCount }: Spent): number {
+/** Reports the cost of one of `repeatsCount` equal pieces of work. Returns the CPU time of them all. */
+function report({ add }: Trial, { cpuMs, bytes, requestsCount }: Spent, repeatsCount = 1): number {
   const totalMs = cpuMs.reduce((sum, each) => sum + each);
-  add('CPU time of all', 'ms', totalMs);
-  add('CPU time of the busiest', 'ms', Math.max(...cpuMs));
-  add('bytes between members', 'kB', bytes / 1e3);
-  add('requests between members', 'requests', requestsCount);
+  add('CPU time of all', 'ms', totalMs / repeatsCount);
+  add('CPU time of the busiest', 'ms', Math.max(...cpuMs) / repeatsCount);
+  add('bytes between members', 'kB', bytes / 1e3 / repeatsCount);
+  add('requests between members', 'requests', requestsCount / repeatsCount);
   return totalMs;
 }
 
@@ -78,14 +81,21 @@ async function draw(site: WideSite, { query, rangeMs, stepMs }: Panel): Promise<
 async function measurePanel(trial: Trial, containers: Containers, lastMs: number, panel: Panel): Promise<void> {
   const { site, options } = trial;
   const stop = new AbortController();
+  const drawRound = async (): Promise<void> => {
+    for (let count = 0; count < panel.drawsCount; count++) await draw(site, panel);
+  };
   const measure = async (): Promise<void> => {
     // The code is compiled meanwhile, and the writes catch up with the clock.
-    for (let count = 0; count < 3; count++) await draw(site, panel);
+    for (let count = 0; count < 3; count++) await drawRound();
     await sleep(writeLagMs);
     const usual = await site.spent(() => sleep(writeLagMs));
     for (let round = 0; round < options.rounds; round++) {
-      const spent = await site.spent(() => draw(site, panel), usual);
-      trial.add('share of the asked member', '%', (100 * (spent.cpuMs[0] ?? 0)) / report(trial, spent));
+      const spent = await site.spent(drawRound, usual);
+      trial.add(
+        'share of the asked member',
+        '%',
+        (100 * (spent.cpuMs[0] ?? 0)) / report(trial, spent, panel.drawsCount),
+      );
     }
   };
   await Promise.all([writeSteadily(site, containers, lastMs, stop.signal), measure().finally(() => stop.abort())]);
@@ -100,7 +110,7 @@ async function lastHour(trial: Trial): Promise<void> {
   if (site.servers.length === 0) await site.store.flush();
   await site.store.quiet();
   const query = `sum by (namespace) (rate(${containersMetric}[5m]))`;
-  await measurePanel(trial, containers, lastMs, { query, rangeMs: hourMs, stepMs: minuteMs });
+  await measurePanel(trial, containers, lastMs, { query, rangeMs: hourMs, stepMs: minuteMs, drawsCount: 1 });
 }
 
 async function tenYears(trial: Trial): Promise<void> {
@@ -114,7 +124,7 @@ async function tenYears(trial: Trial): Promise<void> {
   await site.store.flush();
   await site.store.quiet();
   const query = 'sum by (namespace) (rate(billed_seconds_total[4d]))';
-  await measurePanel(trial, containers, lastMs, { query, rangeMs: yearsMs, stepMs: 4 * dayMs });
+  await measurePanel(trial, containers, lastMs, { query, rangeMs: yearsMs, stepMs: 4 * dayMs, drawsCount: 10 });
 }
 
 /** The rules of kube-prometheus, over the targets of an ordinary day. Each round is one evaluation of all groups. */
