@@ -16,6 +16,8 @@ const failedShareMax = 0.01;
 const heldBackConnectionsMax = 256;
 /** Members become faster while their code is compiled. So a probe is repeated until it gains less than this. */
 const probeGainMin = 1.2;
+/** Members that have just started may refuse a few writes of the smallest probe. It is then made up to this many times. */
+const coldProbesMax = 3;
 /** For so long after their last refusal, members keep their lines short. */
 const refusalsEndMs = 5 * secondMs;
 const watchMs = 15 * secondMs;
@@ -66,8 +68,10 @@ async function findCapacity(
   { probedConnections, probeMs: durationMs }: OverloadPlan,
 ): Promise<number> {
   let best = 0;
+  let coldCount = 0;
   for (const connectionsCount of probedConnections) {
-    for (let before = -1; best > probeGainMin * before;) {
+    for (let before = -1; best > probeGainMin * before || (best === 0 && ++coldCount < coldProbesMax);) {
+      if (coldCount > 0 && best === 0) await sleep(refusalsEndMs);
       before = best;
       const outcome = await offer(stage, surge, { connectionsCount, durationMs, writesPerSecond: Infinity });
       if (outcome.refusedCount === 0) best = Math.max(best, outcome.storedPerSecond);
