@@ -141,13 +141,14 @@ export function overlapsRange(slot: u32, ref: u32, start: i64, end: i64): bool {
   for (let run = firstExtra; run != 0; run = load<u32>(run, EXTRA_NEXT)) if (runOverlaps(run, start, end)) return true;
   const buffer = <usize>load<u32>(firstExtra, EXTRA_BUFFER);
   if (buffer == 0) return false;
-  if (runOverlaps(buffer, start, end)) return true;
   const samplesEnd = buffer + BUFFER_SAMPLES + <usize>(load<u32>(buffer, BUFFER_COUNT) * SAMPLE_BYTES);
   for (let sample = buffer + BUFFER_SAMPLES; sample < samplesEnd; sample += SAMPLE_BYTES) {
     const timestamp = load<i64>(sample);
     if (timestamp >= start && timestamp <= end) return true;
   }
-  return false;
+  // Samples move from the buffer to its run, so a reader that looked at the run first could miss them in both. The addition is a fence.
+  atomic.add<u32>(buffer, 0, BUFFER_COUNT);
+  return runOverlaps(buffer, start, end);
 }
 
 /** False for a series with late samples, because the writer may be moving them while this looks. */

@@ -290,5 +290,6 @@ function writeBuffer(generation: usize, buffer: usize, series: usize): void {
     else beginChunk(generation, buffer, timestamp, load<u64>(sample, 8));
     begun = true;
   }
-  store<u32>(buffer, 0, BUFFER_COUNT);
+  // A reader that no longer finds the samples here must find them in the run.
+  atomic.xchg<u32>(buffer, 0, BUFFER_COUNT);
 }

@@ -6,6 +6,9 @@
 //
 // Readers in other threads use a sequence lock: `version` is odd while a bucket is split and its ids move. A normal insertion writes the id
 // before its tag. So a reader always finds valid ids, even during a change.
+//
+// On ARM, a plain store may overtake an earlier atomic store, and an atomic load an earlier plain load. An atomic addition both acquires
+// and releases, so it serves as the fence in both places. AssemblyScript 0.28 can't compile `atomic.fence`.
 import { takeRegistryExtent } from './memory';
 import { TABLE_BYTES, TABLE_PAGES, TABLE_PAGES_BYTES, TABLES } from './layout';
 import { hashOf, isKey, registryAllocate } from './entries';
@@ -65,8 +68,11 @@ export function createTables(): bool {
 
 /** The id with the key (a, b, c), or ABSENT. See `isKey` in entries.ts for the keys. */
 export function find(kind: u32, hash: u64, a: usize, b: u32, c: usize): u32 {
+  return inline.always(findFrom(bucketOf(kind, <u32>hash), kind, hash, a, b, c));
+}
+
+function findFrom(bucket: usize, kind: u32, hash: u64, a: usize, b: u32, c: usize): u32 {
   const wanted = i8x16.splat(<i8>tagOf(hash));
-  let bucket = bucketOf(kind, <u32>hash);
   while (bucket != 0) {
     let candidates = <u32>i8x16.bitmask(i8x16.eq(v128.load(bucket), wanted)) & TAGS_MASK;
     while (candidates != 0) {
@@ -90,9 +96,17 @@ export function findShared(kind: u32, hash: u64, a: usize, b: u32, c: usize): u3
   while (true) {
     const before = atomic.load<u32>(version);
     if ((before & 1) != 0) continue;
-    const id = find(kind, hash, a, b, c);
-    if (atomic.load<u32>(version) == before) return id;
+    const bucket = bucketOf(kind, <u32>hash);
+    // The mask of one version and the split of another can lead to a page that does not exist.
+    if (!isStill(version, before)) continue;
+    const id = findFrom(bucket, kind, hash, a, b, c);
+    if (isStill(version, before)) return id;
   }
+}
+
+/** Whether all loads since `before` was read have seen that version. */
+function isStill(version: usize, before: u32): bool {
+  return atomic.add<u32>(version, 0) == before;
 }
 
 /** Stores an id in the first free place of a bucket or its overflow buckets. */
@@ -136,8 +150,7 @@ function split(kind: u32, table: usize, newIndex: u32): void {
   }
   const mask = load<u32>(table, MASK);
   const splitIndex = load<u32>(table, SPLIT);
-  const version = load<u32>(table, VERSION);
-  atomic.store<u32>(table, version + 1, VERSION);
+  const version = atomic.add<u32>(table, 1, VERSION);
   moveUpper(kind, bucketAt(kind, splitIndex), bucketAt(kind, newIndex), mask + 1);
   if (splitIndex == mask) {
     store<u32>(table, (mask << 1) | 1, MASK);
