@@ -281,6 +281,10 @@ export class SimDisk implements Disk {
     return this.identityText;
   }
 
+  inode(): string {
+    return this.identityText;
+  }
+
   #handle(path: string, node: FileNode, writable: boolean): DiskFile {
     const change = (kind: string, write: PendingWrite): void => {
       assert(writable, `${path} was opened for reading`);

@@ -132,3 +132,21 @@ test('without flock, a process holds the lock only while it has the file open', 
   `);
   assert.deepEqual(found, ['DIRECTORY_LOCKED', 'done']);
 });
+
+test('without statx, a new file changes neither the identity of a directory nor its inode', { skip: !isLinux }, () => {
+  const found = run(`
+    const { statSync } = fs;
+    const { ino, birthtimeNs } = statSync(root, { bigint: true });
+    const hasStoredForm = disk.identity() === ino + ' ' + birthtimeNs;
+    fs.statSync = (...all) => {
+      const stats = statSync(...all);
+      return Object.assign(stats, { birthtimeNs: stats.ctimeNs });
+    };
+    const before = disk.identity() + disk.inode();
+    await new Promise((resolve) => setTimeout(resolve, 20));
+    disk.open('new', 'create').close();
+    const differsFromCopy = new NodeDisk(root + '/copy').identity() !== disk.identity();
+    console.log(JSON.stringify([hasStoredForm, before === disk.identity() + disk.inode(), differsFromCopy]));
+  `);
+  assert.deepEqual(found, [true, true, true]);
+});

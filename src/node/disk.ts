@@ -7,6 +7,7 @@ import { join, posix } from 'node:path';
 import { hasCode, type TimbalaError } from '../base/index.ts';
 import type { Disk, DiskEntry, DiskFile, DiskLock } from '../ports/index.ts';
 import { attempt, diskError } from './disk-errors.ts';
+import { directoryIdentity } from './directory-identity.ts';
 import { lockDirectory } from './directory-lock.ts';
 
 class NodeFile implements DiskFile {
@@ -286,8 +287,12 @@ export class NodeDisk implements Disk {
   }
 
   identity(): string {
-    const { ino, birthtimeNs } = attempt('stat', '.', () => fs.statSync(this.#root, { bigint: true }));
-    return `${ino} ${birthtimeNs}`;
+    return attempt('stat', '.', () => directoryIdentity(this.#root));
+  }
+
+  inode(): string {
+    const { dev, ino } = attempt('stat', '.', () => fs.statSync(this.#root, { bigint: true }));
+    return `${dev} ${ino}`;
   }
 
   lock(path: string): DiskLock {

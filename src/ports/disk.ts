@@ -73,6 +73,8 @@ export interface Disk {
   freeBytes(): number;
   /** Distinguishes this data directory from copies of it. The value stays the same until the directory is moved. */
   identity(): string;
+  /** Changes if the data directory is replaced while files in it are open. It may also change at a reboot. */
+  inode(): string;
 }
 
 export interface DiskLock {

@@ -14,12 +14,12 @@ export interface DirectoryWatchOptions {
 
 export class DirectoryWatch {
   readonly #options: DirectoryWatchOptions;
-  readonly #identity: string;
+  readonly #inode: string;
   #lookedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: DirectoryWatchOptions) {
     this.#options = options;
-    this.#identity = options.disk.identity();
+    this.#inode = options.disk.inode();
   }
 
   /** Throws LOG_FAILED before anything of a write is stored. */
@@ -27,7 +27,7 @@ export class DirectoryWatch {
     const { disk, clock, onFatal } = this.#options;
     const nowMs = clock.monotonicMs();
     if (nowMs - this.#lookedMs < lookMs) return;
-    if (disk.exists(manifestPath) && disk.identity() === this.#identity) {
+    if (disk.exists(manifestPath) && disk.inode() === this.#inode) {
       this.#lookedMs = nowMs;
       return;
     }
