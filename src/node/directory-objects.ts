@@ -25,6 +25,7 @@ import {
   type StoredObject,
 } from '../ports/index.ts';
 import type { BlockingCaller } from './helpers/blocking-calls.ts';
+import { readRange, writeSynced } from './helpers/large-files.ts';
 
 const temporaryName = /^\.timbala-[\da-f-]{36}\.tmp$/;
 /** Far above the time of any `put`, and above the difference between the clocks of two machines. */
@@ -36,6 +37,7 @@ const readMs = 30 * secondMs;
 const changeMs = 5 * minuteMs;
 /** The slowest transfer that still succeeds, as with a bucket. */
 const bytesPerMsMin = 20;
+const readMsFor = (sizeBytes: number): number => Math.min(hourMs, readMs + sizeBytes / bytesPerMsMin);
 
 /** A path has no object if nothing is there, if it leads through a file, or if it is a folder. */
 const noObject: readonly SystemCode[] = ['ENOENT', 'ENOTDIR', 'EISDIR'];
@@ -84,7 +86,7 @@ export class DirectoryObjects implements ObjectStore {
       await this.#sweep();
       const temporary = join(this.place, `.timbala-${randomUUID()}.tmp`);
       try {
-        await this.#call(changeMs + bytes.length / bytesPerMsMin, 'writeSynced', temporary, bytes);
+        await writeSynced(this.#call, changeMs + bytes.length / bytesPerMsMin, temporary, bytes);
         await this.#moveIntoFolder(temporary, join(this.place, key));
       } catch (error) {
         await this.#call(readMs, 'unlink', temporary).catch(reportIfBug);
@@ -100,11 +102,8 @@ export class DirectoryObjects implements ObjectStore {
     checkObjectKey(this.place, key);
     const path = join(this.place, key);
     return await this.#attempt('read', key, async () => {
-      const { sizeBytes = 0 } = range ?? (await this.#stat(path).catch(ignore(noObject))) ?? {};
-      const patienceMs = Math.min(hourMs, readMs + sizeBytes / bytesPerMsMin);
-      const bytes = await this.#call(patienceMs, 'readRange', path, range).catch(ignore(noObject));
-      // From a helper, they are part of a larger message.
-      if (bytes) return bytes.length === bytes.buffer.byteLength ? bytes : new Uint8Array(bytes);
+      const bytes = await readRange(this.#call, readMsFor, path, range).catch(ignore(noObject));
+      if (bytes) return bytes;
       if (this.#use === 'read') await this.#demandDirectory();
       throw new TimbalaError('OBJECT_NOT_FOUND', `${path} does not exist`);
     });

@@ -94,10 +94,11 @@ export interface MemoryPlan {
 /** The node refuses to start with less: its threads need half of this when idle. */
 export const memoryBytesMin = 384 * mib;
 
-/**
- * Memory of a node without data: code and heaps of its threads, buffers, and garbage that has not been collected yet.
- */
-const fixedBytes = 256 * mib;
+/** Memory of a node without data: code and heaps of its threads, buffers, and garbage that has not been collected yet. */
+const threadsBytes = 176 * mib;
+/** A helper process that moves objects. A container counts it with the node, which may have one for backups and one for old samples. */
+export const helperBytes = 40 * mib;
+const fixedBytes = threadsBytes + 2 * helperBytes;
 /** Additional memory of a cluster member: two more threads, and buffers for other nodes. */
 const clusterBytes = 160 * mib;
 /** The node needs at least this much for data, however low the limit is. */

@@ -27,10 +27,12 @@ export const blockingCalls = {
     return { isFile: found.isFile(), isFolder: found.isDirectory(), sizeBytes, writtenMs, device };
   },
 
-  async writeSynced(path: string, bytes: Uint8Array): Promise<void> {
-    await using file = await open(path, 'wx');
-    await file.writeFile(bytes);
-    await file.sync();
+  /** The first piece creates the file, and the last one syncs all of it. */
+  async writePiece(path: string, bytes: Uint8Array, offset: number, isLast: boolean): Promise<void> {
+    await using file = await open(path, offset === 0 ? 'wx' : 'r+');
+    for (let done = 0; done < bytes.length;)
+      done += (await file.write(bytes, done, bytes.length - done, offset + done)).bytesWritten;
+    if (isLast) await file.sync();
   },
 
   async syncFolder(path: string): Promise<void> {
@@ -38,19 +40,20 @@ export const blockingCalls = {
     await folder.sync();
   },
 
-  /** Undefined if it is not a file. */
-  async readRange(path: string, range: ObjectRange | undefined): Promise<Uint8Array | undefined> {
+  /** Undefined if it is not a file. `version` changes if the file is replaced. */
+  async readPiece(path: string, { offset, sizeBytes }: ObjectRange) {
     await using file = await open(path);
     const found = await file.stat();
     if (!found.isFile()) return undefined;
-    const { offset, sizeBytes } = range ?? { offset: 0, sizeBytes: found.size };
     const bytes = new Uint8Array(Math.max(0, Math.min(sizeBytes, found.size - offset)));
-    for (let filled = 0; filled < bytes.length;) {
+    let filled = 0;
+    while (filled < bytes.length) {
       const { bytesRead } = await file.read(bytes, filled, bytes.length - filled, offset + filled);
-      if (bytesRead === 0) return bytes.slice(0, filled);
+      if (bytesRead === 0) break;
       filled += bytesRead;
     }
-    return bytes;
+    const version = `${found.ino} ${found.size} ${found.mtimeMs}`;
+    return { bytes: bytes.subarray(0, filled), fileBytes: found.size, version };
   },
 };
 
