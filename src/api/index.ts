@@ -23,12 +23,12 @@ export { type LogInControl, logInHandler, logOutHandler, noLogIn, userHandler } 
 export { importTextHandler, type TextBody } from './import-text.ts';
 export { type OtlpBody, otlpHandler } from './otlp.ts';
 export type { TranslatedWrites, WriteTranslator } from './translated-writes.ts';
+export { refuseRestrictions } from './restrictions.ts';
 export { Parameters, readChangeParameters, readParameterTexts } from './parameters.ts';
 export { evaluateSteps } from './query.ts';
 export { readRemoteReadTexts } from './remote-read.ts';
 export {
   buildInfoHandler,
-  configHandler,
   featuresHandler,
   flagsHandler,
   healthyHandler,
@@ -37,6 +37,7 @@ export {
   prometheusVersion,
   readyHandler,
   type RuntimeInfo,
+  type ShownRetention,
   runtimeInfoHandler,
   statusHandler,
   versionHandler,

@@ -2,6 +2,7 @@
 import { mib } from '../base/index.ts';
 import type { HttpRequest } from '../ports/index.ts';
 import { ApiError, invalidParameter } from './errors.ts';
+import { refuseRestrictions } from './restrictions.ts';
 
 /** Longest form in a body, as in Go. */
 const formBytesMax = 10 * mib;
@@ -111,6 +112,8 @@ export async function readParameterTexts(request: HttpRequest): Promise<string[]
   if (request.method !== 'POST' || (type !== formType && type !== multipartType)) return [request.queryText];
   const form = await request.readBody(formBytesMax, (lengthBytes) => new Uint8Array(lengthBytes));
   const text = type === formType ? new TextDecoder().decode(form) : await multipartText(request, form);
+  // The middleware has checked the query string.
+  refuseRestrictions(text);
   return [text, request.queryText];
 }
 
