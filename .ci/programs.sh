@@ -94,3 +94,9 @@ exporters: [gomod: $collector/exporter/otlphttpexporter $collector_version]
 END
   go run "$collector/cmd/builder@$collector_version" --config "$directory/otelcol.yml"
 }
+
+# The executable for ARM64 needs that processor's C and C++ libraries, too.
+install_emulator() {
+  install_from_debian qemu-aarch64 qemu-user
+  install_from_debian /usr/aarch64-linux-gnu/lib/ld-linux-aarch64.so.1 libc6-arm64-cross libstdc++6-arm64-cross
+}

@@ -43,9 +43,7 @@ export function pinnedNode() {
 export function installAdvice(system, failure) {
   const install = `Install Node ${nodeMajorMin} or newer`;
   if (failure === undefined) {
-    if (system.startsWith('darwin'))
-      return `No Node is bundled for macOS. ${install}, for example with \`brew install node\`.`;
-    if (!['linux-x64', 'linux-arm64', 'win32-x64'].includes(system))
+    if (!['darwin-x64', 'darwin-arm64', 'linux-x64', 'linux-arm64', 'win32-x64'].includes(system))
       return `No Node is bundled for ${system}. ${install}.`;
     return `The bundled Node is not installed. ${install}, or repeat \`npm ci\` or \`npm install\` with --include=optional.`;
   }

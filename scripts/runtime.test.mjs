@@ -53,6 +53,6 @@ test('an old Node says what to install', { skip }, (t) => {
   assert.match(launch(t, '20.0.0', withoutLoader), /^1 NODE_TOO_OLD: .*apk add nodejs/);
   assert.match(launch(t, '20.0.0', oldGlibc), /^1 NODE_TOO_OLD: .*needs glibc 2.28/);
   assert.match(launch(t, '20.0.0', '#!/bin/sh\nexit 3\n'), /does not start \(exit status 3\). Install Node 24/);
-  assert.match(installAdvice('darwin-arm64'), /macOS.*brew install node/);
+  assert.match(installAdvice('darwin-arm64'), /--include=optional/);
   assert.match(installAdvice('freebsd-x64'), /No Node is bundled for freebsd-x64/);
 });

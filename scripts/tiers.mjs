@@ -86,6 +86,7 @@ export const nightlyStages = (seed) => [
     `trial edit ${seed}`,
     'sim cost 30',
     'trial flood',
+    'trial arm',
   ],
   // These judge by the clock, and need the machine for themselves.
   [`trial cluster wide ${seed}`],

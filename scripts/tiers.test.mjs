@@ -52,7 +52,8 @@ test('every course of faults is in a tier', () => {
 test('every file with tests is in a tier', () => {
   const importedBy = (part) => read(`test/install/${part}.ts`).match(/(?<=^await import\('\.\/)[\w-]+/gm) ?? [];
   const installs = [...parts, ...parts.flatMap(importedBy)].map((part) => `test/install/${part}.ts`);
-  const run = new Set([...testFolders.flatMap(testFilesIn), ...installs]);
+  const entries = Object.values(trials).map(({ entry }) => `test/${entry}`);
+  const run = new Set([...testFolders.flatMap(testFilesIn), ...installs, ...entries]);
   const listed = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], { cwd: root });
   const hasTests = (file) =>
     file.includes('.test.') || (/\.(?:tsx?|mjs)$/.test(file) && /^(?:await )?(?:test|suite)\(/m.test(read(file)));

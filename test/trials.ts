@@ -65,6 +65,11 @@ export const trials: Readonly<Record<string, Trial>> = {
     usage: '',
     proves: 'the web interface responds to a key in time, beside 100,000 names of metrics',
   },
+  arm: {
+    entry: 'install/arm.ts',
+    usage: '',
+    proves: 'under an emulator, the executable for ARM64 shares its data and its answers with that for x86-64',
+  },
   install: {
     entry: 'install/main.ts',
     usage: '[PART…]',

@@ -1,6 +1,6 @@
 // `npm run release` makes all files of a release in build/release/, and publishes nothing (docs/releasing.md).
-// `npm run release -- --trial DIRECTORY` is for tests: it takes uncommitted changes, builds only for this machine, and hardly compresses.
-// The directory appears only when it is complete.
+// `npm run release -- --trial DIRECTORY [x64|arm64]` is for tests: it takes uncommitted changes, builds for one processor, and hardly
+// compresses. The directory appears only when it is complete.
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -79,7 +79,7 @@ function writeChecksums(folder) {
 }
 
 async function makeFiles(release) {
-  const { version, scratch, output, isTrial } = release;
+  const { version, scratch, output, processors } = release;
   const notes = [changelogSection(version).trimEnd(), '### Packages'];
   packChart(release);
   for (const name of ['alerts.yml', 'dashboard.json', 'timbala.schema.json'])
@@ -89,7 +89,7 @@ async function makeFiles(release) {
   await layOutProgram(join(output, npmPack(output).filename), program);
   fs.copyFileSync(join(program, 'licences.txt'), join(output, 'licences.txt'));
   const blob = makeBlob(program, release);
-  for (const processor of isTrial ? [process.arch] : Object.keys(architectures)) {
+  for (const processor of processors) {
     notes.push(await packForLinux(processor, blob, release));
   }
   fs.writeFileSync(join(output, 'notes.md'), `${notes.join('\n\n')}\n`);
@@ -97,11 +97,13 @@ async function makeFiles(release) {
 }
 
 async function main(words) {
-  const isTrial = words.length === 2 && words[0] === '--trial';
-  if (words.length > 0 && !isTrial) refuse('usage: npm run release [-- --trial DIRECTORY]');
+  const [mode, directory, processor = process.arch, excess] = words;
+  const isTrial = mode === '--trial' && Boolean(directory) && Object.hasOwn(architectures, processor) && !excess;
+  const processors = isTrial ? [processor] : Object.keys(architectures);
+  if (words.length > 0 && !isTrial) refuse('usage: npm run release [-- --trial DIRECTORY [x64|arm64]]');
   if (process.platform !== 'linux' || !pinnedNode()) refuse('run it on Linux (x86-64 or ARM), after `npm ci`');
   const { version } = readJson(root, 'package.json');
-  const destination = isTrial ? resolve(words[1]) : join(root, 'build', 'release');
+  const destination = isTrial ? resolve(directory) : join(root, 'build', 'release');
   if (!isTrial) {
     checkCommit(version);
     fs.rmSync(destination, { recursive: true, force: true });
@@ -115,7 +117,7 @@ async function main(words) {
   try {
     const output = join(scratch, 'release');
     fs.mkdirSync(output);
-    await makeFiles({ version, scratch, output, isTrial });
+    await makeFiles({ version, scratch, output, isTrial, processors });
     fs.renameSync(output, destination);
   } finally {
     fs.rmSync(scratch, { recursive: true, force: true });
