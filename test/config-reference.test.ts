@@ -30,7 +30,9 @@ function settingsOf(yaml: string) {
     Object.fromEntries(Object.entries(job).filter(([, value]) => value !== undefined && value !== false)),
   );
   const [{ backup, bucket }, { alerting }] = [read, read.rules];
-  const [global, limits] = [parseGlobal(read.rules.global ?? '', 'global'), parseLimits(read.limits ?? '', 'limits')];
+  // The groups of the Operator have a default offset of their own.
+  const { generatedOffsetMs: _, ...global } = parseGlobal(read.rules.global ?? '', 'global');
+  const limits = parseLimits(read.limits ?? '', 'limits');
   return { global, limits, jobs, alerting, backup, bucket, ignored };
 }
 

@@ -54,6 +54,8 @@ prometheusOperator:
   # As spec.secrets and spec.configMaps of that object. Anyone who can create a monitor can read them.
   secrets: []
   configMaps: []
+  # Further directories that monitors may read, such as Istio's /etc/prom-certs. Mount them with extraVolumeMounts.
+  directories: []
 # Rule files by name, as maps or as text. `rule_files: [/etc/timbala-rules/*]` in config names them all.
 ruleFiles: {}
 # Additional flags of the nodes, without the leading dashes, such as `replica-labels: prometheus_replica`.

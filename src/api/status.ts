@@ -1,5 +1,4 @@
-// Small answers that the main thread makes itself: health, build and runtime information, flags, configuration,
-// metadata.
+// Small answers that the main thread makes itself: health, build and runtime information, flags, metadata.
 import { type HttpAnswer, type HttpHandler, type HttpRequest } from '../ports/index.ts';
 import type { Tenants } from '../model/index.ts';
 import type { MetadataPage } from '../storage/index.ts';
@@ -78,6 +77,21 @@ export function featuresHandler(isAdminOn: boolean, parser: () => Promise<typeof
   };
 }
 
+export interface ShownRetention {
+  /** A duration of Prometheus. */
+  readonly time: string;
+  readonly sizeBytes: number | undefined;
+}
+
+/** As Prometheus prints a size, such as 1GiB512MiB. */
+function sizeText(sizeBytes: number): string {
+  const parts = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB'].map((unit, power) => {
+    const count = Math.floor(sizeBytes / 1024 ** power) % 1024;
+    return count > 0 ? count + unit : '';
+  });
+  return parts.toReversed().join('') || '0B';
+}
+
 export interface RuntimeInfo {
   readonly startMs: number;
   readonly nowMs: number;
@@ -85,7 +99,7 @@ export interface RuntimeInfo {
   readonly hostName: string;
   readonly corruptionsCount: number;
   readonly threadsCount: number;
-  readonly retention: string;
+  readonly retention: ShownRetention;
   /** False while the configuration file is refused. */
   readonly isConfigValid: boolean;
   readonly configReadMs: number;
@@ -105,19 +119,24 @@ export function runtimeInfoHandler(read: () => Promise<RuntimeInfo>): HttpHandle
       corruptionCount: corruptionsCount,
       goroutineCount: threadsCount,
       GOMAXPROCS: threadsCount,
-      storageRetention: retention,
+      storageRetention: retention.sizeBytes ? `${retention.time} or ${sizeText(retention.sizeBytes)}` : retention.time,
     });
   };
 }
 
-export function flagsHandler(flags: Readonly<Record<string, string>>): HttpHandler {
-  return () => successAnswer(flags);
-}
-
-/** The options as YAML. An operator also gets what `settings` returns. */
-export function configHandler(flags: Readonly<Record<string, string>>, settings: () => Promise<string>): HttpHandler {
-  const yaml = Object.entries(flags).map(([name, value]) => `${name}: ${JSON.stringify(value)}\n`);
-  return async ({ isOperator }) => successAnswer({ yaml: yaml.join('') + (isOperator ? await settings() : '') });
+/** Clients also look for the retention under the names of Prometheus's flags. */
+export function flagsHandler(
+  flags: Readonly<Record<string, string>>,
+  read: () => Promise<ShownRetention>,
+): HttpHandler {
+  return async () => {
+    const { time, sizeBytes = 0 } = await read();
+    return successAnswer({
+      ...flags,
+      'storage.tsdb.retention.size': sizeText(sizeBytes),
+      'storage.tsdb.retention.time': time,
+    });
+  };
 }
 
 const metadataIncomplete =

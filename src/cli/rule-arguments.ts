@@ -66,7 +66,10 @@ const actions = {
     words: 'FILE',
     summary: 'validates a file for --config-file, and its rule files',
     about: 'Needs no node.',
-    options: { scrape: ['on|off', 'on: also checks scrape_configs, as a node with --scrape=on does'] },
+    options: {
+      scrape: ['on|off', 'on: also checks scrape_configs, as a node with --scrape=on does'],
+      'evaluation-interval': ['TIME', "the node's flag of this name, for the check of subqueries"],
+    },
   },
   'config list': {
     words: '',

@@ -1,20 +1,28 @@
 // `timbala rules` and `timbala config`.
 import { dirname, resolve } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
-import { errorMessage, TimbalaError } from '../base/index.ts';
+import { errorMessage, minuteMs, TimbalaError } from '../base/index.ts';
 import { type DocumentChange, groupOfName, limitsName } from '../documents/index.ts';
 import { compileRegex, defaultTenant, Labels } from '../model/index.ts';
 import { findFiles, operatorFiles, readTextSync, settingChecks } from '../node/index.ts';
-import { changeOf, documentsOfFiles, externalLabelHazards, groupsOfFile, parseRuleFile } from '../rules/index.ts';
-import { storedLabelsOf } from '../rules/settings/index.ts';
+import { changeOf, documentsOfFiles, groupsOfFile, parseRuleFile } from '../rules/index.ts';
 import { runUnitTests } from '../rules/unit/index.ts';
-import { loadGenerated, loadNodeFile, type NodeFile } from '../server/index.ts';
+import {
+  environmentName,
+  type GeneratedSettings,
+  loadGenerated,
+  loadNodeFile,
+  lostLabelProblems,
+  type NodeFile,
+  parseDurationMs,
+} from '../server/index.ts';
 import { askApi } from './ask-api.ts';
 import { changeDocuments } from './change-documents.ts';
 import type { ConfirmPorts } from './confirm.ts';
 import { confirmRetention } from './confirm-retention.ts';
 import { count, type ProgressPorts } from './progress.ts';
 import type { RuleAction, RuleCommand } from './rule-arguments.ts';
+import { labelHazards, offsetNote, type PlacedGroup, stepNote } from './rule-notes.ts';
 import { backfill } from './rules-backfill.ts';
 import { tableRows } from './table.ts';
 import { tenantNode, tenantsAt } from './tenant-node.ts';
@@ -42,29 +50,32 @@ async function check({ words }: RuleCommand, { print, tell }: Ports): Promise<vo
     throw new TimbalaError('RULES_INVALID', `${wrongCount} of ${count(words.length, 'file')} can't be used`);
 }
 
-function tellHazards({ rules: { ruleFiles = [] }, scraping }: NodeFile['settings'], { tell }: Ports): void {
-  const placed = ruleFiles.flatMap((file) =>
-    groupsOfFile(file).flatMap(({ group, rules }) => rules.map((rule) => ({ path: file.path, group, rule }))),
-  );
-  const hazards = externalLabelHazards(
-    placed.map(({ rule }) => rule),
-    storedLabelsOf(new Labels(scraping.externalLabels), []),
-  );
-  for (const { path, group, rule } of placed.filter((each) => hazards.has(each.rule))) {
-    const place = `${path}, group ${JSON.stringify(group)}, rule ${JSON.stringify(rule.name)}`;
-    tell(`External labels can break a rule: ${place}: ${hazards.get(rule)}.\n`);
-  }
-}
-
-async function checkGenerated(folder: string, { print, tell }: Ports): Promise<void> {
+async function checkGenerated(
+  { operator, scraping }: NodeFile['settings'],
+  { print, tell }: Ports,
+): Promise<GeneratedSettings | undefined> {
+  if (!operator) return undefined;
   const { GeneratedFolder, generatedParser: parser } = await loadGenerated();
-  const reader = new GeneratedFolder(folder, { parser, files: operatorFiles, checkTls: settingChecks.checkTls });
-  const { mistake, jobs, rules, rejected, hasRemoteWrite } = await reader.read(operatorFiles);
+  const reader = new GeneratedFolder(operator, { parser, files: operatorFiles, checkTls: settingChecks.checkTls });
+  const generated = await reader.read(operatorFiles);
+  const { mistake, jobs, rules, rejected, warnings, hasRemoteWrite } = generated;
   if (mistake) throw new TimbalaError('CONFIG_FILE', mistake);
-  print(`${folder}: ${count(jobs.length, 'job')}, ${count(rules?.size ?? 0, 'rule file')}\n`);
+  print(`${operator.folder}: ${count(jobs.length, 'job')}, ${count(rules?.size ?? 0, 'rule file')}\n`);
   if (hasRemoteWrite) tell('A setting has no effect: remoteWrite of the Prometheus object.\n');
+  for (const { what, remedy } of [...lostLabelProblems(generated, new Labels(scraping.externalLabels)), ...warnings])
+    tell(`${what} ${remedy}\n`);
   if (rejected.length > 0)
     throw new TimbalaError('CONFIG_FILE', rejected.map(({ problem }) => problem.what).join('\n'));
+  return generated;
+}
+
+/** Undefined if neither the flag nor its variable is set. */
+function givenStepMs(options: RuleCommand['options']): number | undefined {
+  const name = 'evaluation-interval';
+  const text = options.one(name) ?? operatorFiles.variable(environmentName(name));
+  const stepMs = parseDurationMs(text ?? '');
+  if (text && !stepMs) throw new TimbalaError('COMMAND_INVALID', `--${name}=${text}; expected a time such as 15s`);
+  return text ? stepMs : undefined;
 }
 
 async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: Ports): Promise<void> {
@@ -85,8 +96,11 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
   if (scraping.unusable.length) throw new TimbalaError('CONFIG_FILE', scraping.unusable.join('\n'));
   const jobs = isScraping ? `${count(scraping.jobs.length, 'job')}, ` : '';
   ports.print(`${path}: ${jobs}${count(ruleFiles.length, 'rule file')}\n`);
+  const groups: PlacedGroup[] = [];
   for (const each of ruleFiles) {
-    ports.print(summaryOf(each.path, groupsOfFile(each)));
+    const ofFile = groupsOfFile(each);
+    for (const group of ofFile) groups.push({ ...group, path: each.path });
+    ports.print(summaryOf(each.path, ofFile));
     if (each.text.trim() === '')
       ports.tell(
         `${each.path} is empty. A node that has loaded rules from it rejects the empty file; to remove them, write groups: [] into it.\n`,
@@ -94,8 +108,10 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
   }
   for (const note of notes) ports.print(`${note}\n`);
   for (const warning of [...warnings, ...scraping.idle]) ports.tell(`A setting has no effect: ${warning}.\n`);
-  if (scraping.jobs.length > 0 && scraping.storesExternalLabels) tellHazards(settings, ports);
-  if (settings.operator !== undefined) await checkGenerated(settings.operator, ports);
+  for (const hazard of labelHazards(groups, settings)) ports.tell(`External labels can break a rule: ${hazard}.\n`);
+  const generated = await checkGenerated(settings, ports);
+  const stepMs = givenStepMs(options) ?? (generated?.intervals.evaluation_interval || minuteMs);
+  for (const line of [...offsetNote(groups, settings), ...stepNote(groups, settings, stepMs)]) ports.print(`${line}\n`);
 }
 
 async function test({ words, options }: RuleCommand, { print, clock }: Ports): Promise<void> {

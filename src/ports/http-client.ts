@@ -65,12 +65,9 @@ export interface AnswerListener {
   onData(piece: Uint8Array): void;
 }
 
-export interface StreamingOptions extends Omit<ClientOptions, 'tlsFiles'> {
-  /** The response may break the rules of HTTP as far as Prometheus allows. */
-  readonly isLenient?: boolean;
-}
+export type StreamingOptions = Omit<ClientOptions, 'tlsFiles'>;
 
-/** For requests that are repeated: their connections stay open for minutes. */
+/** For scrapes and discoveries. Connections stay open for minutes, and responses may bend HTTP as far as Prometheus allows. */
 export interface StreamingClient {
   /** Follows no redirect. Resolves at the end of the answer. Throws the reason of the signal, or HTTP_NOT_SENT without the URL. */
   get(url: URL, options: StreamingOptions, signal: AbortSignal, listener: AnswerListener): Promise<void>;

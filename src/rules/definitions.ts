@@ -1,6 +1,6 @@
 // Groups of rules as they are evaluated, and the names of the series that they write besides their results.
 import { hashText, partitionsCount, secondMs } from '../base/index.ts';
-import { groupDocumentName, type GroupPlace, ruleSeriesNames } from '../documents/index.ts';
+import { generatedFileOf, groupDocumentName, type GroupPlace, ruleSeriesNames } from '../documents/index.ts';
 import { type Labels, type Matcher, metricNameLabel } from '../model/index.ts';
 import type { TextPairs } from './contracts.ts';
 import type { AlertTemplate } from './template/index.ts';
@@ -37,6 +37,8 @@ export type Rule = RecordingRule | AlertingRule;
 export interface GlobalSettings {
   readonly intervalMs: number;
   readonly queryOffsetMs: number;
+  /** Takes the place of that offset for the groups of the Prometheus Operator. */
+  readonly generatedOffsetMs: number;
   readonly externalLabels: Labels;
 }
 
@@ -53,7 +55,8 @@ export interface GroupDefinition extends GroupPlace {
   readonly text: string;
 }
 
-export interface RuleGroup extends Omit<GroupDefinition, keyof GlobalSettings>, GlobalSettings {
+export interface RuleGroup
+  extends Omit<GroupDefinition, keyof GlobalSettings>, Omit<GlobalSettings, 'generatedOffsetMs'> {
   /** The address of this node for browsers, without a slash at its end. */
   readonly externalUrl: string;
 }
@@ -62,7 +65,9 @@ export const withGlobal = (definition: GroupDefinition, global: GlobalSettings, 
   ...definition,
   externalUrl,
   intervalMs: definition.intervalMs ?? global.intervalMs,
-  queryOffsetMs: definition.queryOffsetMs ?? global.queryOffsetMs,
+  queryOffsetMs:
+    definition.queryOffsetMs ??
+    (generatedFileOf(groupDocumentName(definition)) ? global.generatedOffsetMs : global.queryOffsetMs),
   externalLabels: global.externalLabels,
 });
 

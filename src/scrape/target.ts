@@ -67,7 +67,7 @@ export class PreparedJob {
   constructor(settings: ScrapeJob, around: JobSurroundings, ports: ClientPorts & Pick<ScrapePorts, 'hashes'>) {
     this.settings = settings;
     this.around = around;
-    this.client = new JobClient(settings, settings.path, portsFor(settings, ports), true);
+    this.client = new JobClient(settings, settings.path, portsFor(settings, ports));
     this.targetSteps = settings.relabel_configs.map((step) => relabelingOfStep(step, ports.hashes));
     this.metricSteps = settings.metric_relabel_configs.map((step) => relabelingOfStep(step, ports.hashes));
     const ofLines = Object.entries(settings).filter(([key]) => /^(?:metric_|label_|honor_labels)/.test(key));

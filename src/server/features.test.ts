@@ -94,8 +94,8 @@ test('runtimeinfo tells of the last reload, and of a retention for all series', 
   assert.deepEqual(
     [atStart, later].map((info) => [info['reloadConfigSuccess'], info['storageRetention']]),
     [
-      [true, '5y,100GB'],
-      [false, '1y,100GB'],
+      [true, '5y or 100GiB'],
+      [false, '1y or 100GiB'],
     ],
   );
   assert.ok(String(later['lastConfigTime']) > String(atStart['lastConfigTime']));
@@ -123,10 +123,16 @@ scrape_configs:
   const [options = '', all = ''] = await Promise.all(
     ['reader', 'operator'].map(async (user) => (await node.get<{ yaml: string }>('status/config', user)).yaml),
   );
-  assert.ok(all.startsWith(options) && !options.includes('scrape_configs'));
+  assert.doesNotMatch(options, /HIDDEN|alerting|_sd_configs|ignored/);
   assert.doesNotMatch(all, /HIDDEN/);
   const { global, ignored, alerting, scrape_configs: jobs } = parse(all);
-  assert.deepEqual([global, ignored], [{ scrape_interval: '15s' }, ['x-shared', 'remote_write', 'global.token']]);
+  assert.deepEqual(
+    [global, ignored],
+    [
+      { scrape_interval: '15s', scrape_timeout: '10s', evaluation_interval: '1m' },
+      ['x-shared', 'remote_write', 'global.token'],
+    ],
+  );
   assert.deepEqual(
     [alerting.alertmanagers[0].basic_auth.username, jobs[0].relabel_configs[0].regex],
     ['me', '(.+)?(?::\\d+)?'],

@@ -25,7 +25,7 @@ export {
 export type { StorageStart, ThreadPorts } from './role.ts';
 
 export { loadNodeFile } from './config-files/configuration.ts';
-export { loadGenerated } from './operator/index.ts';
+export { type GeneratedSettings, loadGenerated, lostLabelProblems } from './operator/index.ts';
 export type { ListedStore } from './bucket/index.ts';
 export type { RemovedStore, WriteRejection } from '../storage/index.ts';
 export { profileSecondsMax } from './bounds.ts';

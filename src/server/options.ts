@@ -447,7 +447,9 @@ export const options = {
     schema: word.transform(parseInterval),
     placeholder: 'TIME',
     defaultText: '1m',
-    help: 'default step of subqueries, as in max_over_time(x[1h:]); use the evaluation_interval of your Prometheus',
+    help:
+      'default step of subqueries, as in max_over_time(x[1h:]); use the evaluation_interval of your Prometheus. ' +
+      'With the Prometheus Operator, that is the default',
   },
   'replica-labels': {
     group: 'queries',

@@ -65,8 +65,6 @@ export interface StorageStart {
   readonly modules: NodeModules;
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error';
   readonly memory: MemoryPlan;
-  /** Step of subqueries without a step of their own. */
-  readonly evaluationIntervalMs: number;
   /** The labels beside `__replica__` that tell the servers of a pair apart. Undefined: none. */
   readonly replicaLabels?: readonly string[];
 }

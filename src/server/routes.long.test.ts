@@ -23,7 +23,7 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
       ...v1('series series/nodes labels label/:name/values cardinality admin/tsdb/delete_series/preview'),
       ...v1('search/label_names search/label_values search/metric_names'),
       ...v1('rules alerts alertmanagers documents'),
-      ...v1('status/problems status/limits status/active_queries status/top_queries status/trace/:id'),
+      ...v1('status/config status/problems status/limits status/active_queries status/top_queries status/trace/:id'),
       '/federate',
     ],
     one: ofMimir('', '/:namespace', '/:namespace/:group'),
@@ -34,7 +34,7 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
     ],
     node: [
       ...v1('status/cluster status/node status/storage status/tsdb/blocks'),
-      ...v1('status/config status/flags status/runtimeinfo status/self_metrics'),
+      ...v1('status/flags status/runtimeinfo status/self_metrics'),
       '/metrics',
     ],
     all: v1('status/settings status/tsdb admin/retention/preview'),

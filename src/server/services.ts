@@ -24,6 +24,7 @@ import { WriteAdmission } from './cluster/write-admission.ts';
 import { ClusterWriteQueue } from './cluster/write-queue.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from './config.ts';
 import { type ConfigurationPorts, NodeConfiguration } from './config-files/configuration.ts';
+import { NodeGlobals } from './global-settings.ts';
 import { FailingWork } from './failing-work.ts';
 import type { HttpFront, HttpFrontPorts } from './http/front.ts';
 import { IngesterClient } from './write/ingester-client.ts';
@@ -87,6 +88,7 @@ export class NodeServices {
   readonly bucket: BucketService;
   readonly documents: DocumentService;
   readonly configuration: NodeConfiguration;
+  readonly globals: NodeGlobals;
   readonly rules: RuleService;
   readonly scraping: ScrapeService;
   readonly writeReport: WriteReport;
@@ -120,7 +122,7 @@ export class NodeServices {
     this.ports = ports;
     this.#progress = progress;
     const { clock, log, workers } = ports;
-    const { dataDirectory, logLevel, evaluationIntervalMs, replicaLabels } = config;
+    const { dataDirectory, logLevel, replicaLabels } = config;
     // In a cluster, retention is part of the cluster state, which storage gets through the protocols. The limit by size
     // results from the limits of all members; this node only contributes its own.
     const { sizeBytes } = config.retention;
@@ -138,7 +140,6 @@ export class NodeServices {
       modules,
       logLevel,
       memory,
-      evaluationIntervalMs,
       replicaLabels,
     };
     this.#storageStart = start;
@@ -155,7 +156,9 @@ export class NodeServices {
       settings: config.otlp,
       scrapeModule: modules.scrape,
     });
+    this.globals = new NodeGlobals(config, documents);
     this.queries = new QueryPool({
+      globals: this.globals,
       workers,
       clock,
       log,
@@ -242,7 +245,8 @@ export class NodeServices {
         documents: this.documents,
         lacksScrapeOption: config.given.scrape === undefined,
         spawn: () => workers.spawn('operator', { logLevel }),
-        takers: [this.scraping, this.rules],
+        globals: this.globals,
+        takers: [this.globals, this.scraping, this.rules],
       }),
     };
     this.configuration = new NodeConfiguration(ports, {

@@ -10,19 +10,26 @@ const usualFolder = '/etc/prometheus';
 /** Where a Prometheus has the generated file. Relative paths count from there. */
 export const generatedPath = `${usualFolder}/config_out/prometheus.env.yaml`;
 
-const allowed = [...['certs', 'secrets', 'configmaps'].map((name) => `${usualFolder}/${name}`), accountFolder];
-const allowedAbove = (path: string) => allowed.find((folder) => path.startsWith(`${folder}/`) && !/[\\{\0]/.test(path));
+const usualFolders = [...['certs', 'secrets', 'configmaps'].map((name) => `${usualFolder}/${name}`), accountFolder];
 
-const forbidden = (path: string): TimbalaError =>
-  new TimbalaError(
-    'FILE_FORBIDDEN',
-    `${path} is forbidden: a generated job may only read files in ${allowed.join(', ')}`,
-  );
+export interface Confinement {
+  /** Takes the place of /etc/prometheus. */
+  readonly folder: string;
+  /** Absolute paths that the node's own file allows besides the usual ones. */
+  readonly furtherFolders: readonly string[];
+}
 
-/** `folder` takes the place of /etc/prometheus. Any other file is refused with FILE_FORBIDDEN, whether it exists or not. */
-export function confinedFiles(files: OperatorFiles, folder: string): OperatorFiles {
+/** Any other file is refused with FILE_FORBIDDEN, whether it exists or not. */
+export function confinedFiles(files: OperatorFiles, { folder, furtherFolders }: Confinement): OperatorFiles {
+  const allowed = [...usualFolders, ...furtherFolders];
+  const allowedAbove = (path: string) => allowed.find((each) => path.startsWith(`${each}/`) && !/[\\{\0]/.test(path));
+  const forbidden = (path: string): TimbalaError =>
+    new TimbalaError('FILE_FORBIDDEN', {
+      what: `${path} is forbidden: a generated job may only read files in ${allowed.join(', ')}`,
+      remedy: 'prometheusOperator.directories of the chart allows further ones',
+    });
   const here = (path: string): string =>
-    path.startsWith(usualFolder) ? join(folder, path.slice(usualFolder.length)) : path;
+    path.startsWith(`${usualFolder}/`) ? join(folder, path.slice(usualFolder.length)) : path;
   const realOf = async (path: string): Promise<string> => files.realPath(here(path));
   const checked = async (named: string): Promise<string> => {
     const path = posix.normalize(named);
@@ -50,12 +57,14 @@ export function confinedFiles(files: OperatorFiles, folder: string): OperatorFil
 
 /** Of a job, or of an entry of Alertmanagers. */
 export interface MaybeGenerated {
-  /** The folder of `timbala.prometheus_operator`, if the Operator has written these settings. */
-  readonly generatedIn?: string;
+  /** Only if the Operator has written these settings. */
+  readonly generatedIn?: Confinement;
 }
 
 export const portsFor = <Ports extends { readonly files: OperatorFiles }>(
   { generatedIn }: MaybeGenerated,
   ports: Ports,
 ): Ports =>
-  generatedIn === undefined ? ports : { ...ports, files: confinedFiles(ports.files, generatedIn), isConfined: true };
+  generatedIn === undefined
+    ? ports
+    : { ...ports, files: confinedFiles(ports.files, generatedIn), confinement: generatedIn };

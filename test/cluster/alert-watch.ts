@@ -42,7 +42,11 @@ class AlertWatch {
   readonly #fleet: Fleet;
   readonly #storage = new MemoryStorage(minuteMs);
   readonly #groups = parseRuleFile(alertsText, alertsPath, () => 'alerts').groups.map((definition) => ({
-    group: withGlobal(definition, { intervalMs: minuteMs, queryOffsetMs: 0, externalLabels: Labels.empty }, ''),
+    group: withGlobal(
+      definition,
+      { intervalMs: minuteMs, queryOffsetMs: 0, generatedOffsetMs: 0, externalLabels: Labels.empty },
+      '',
+    ),
     evaluator: new GroupEvaluator({ storage: this.#storage, clock: new SystemClock(), log: silent }),
   }));
   #timeMs = 0;

@@ -1,13 +1,14 @@
 // The short form in kube-prometheus-stack. A cluster and a Prometheus get the files that a real Prometheus Operator has written, with
 // shorter intervals. Pods are replaced, and files reach each member at another moment. Bad objects come, which only the cluster gets,
-// because Prometheus would refuse the whole file. Through all that and a kill, no other target may miss a scrape, and no alert may start
-// again.
+// because Prometheus would refuse the whole file. Through all that and a kill, no other target may miss a scrape, no alert may start
+// again, and none may even be pending that is not so in Prometheus.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import { parse } from 'yaml';
+import type { TargetsPage } from '../../src/api/index.ts';
 import { present, secondMs, SeededRandom } from '../../src/base/index.ts';
 import { Labels } from '../../src/model/index.ts';
 import { withoutApiServer } from '../install/api-server.ts';
@@ -22,6 +23,7 @@ import {
 } from '../operator/support.ts';
 import { dataAt, eventually, serve, textType } from '../scrape/support.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
+import { clientRules, compareClients, resultOf } from './clients.ts';
 import { compare } from './comparison.ts';
 import type { Setting } from './day.ts';
 import type { Finding } from './findings.ts';
@@ -53,9 +55,11 @@ class OperatorOutput {
   constructor(address: string) {
     const text = String(gunzipSync(readFileSync(recordedPath('config/prometheus.yaml.gz'))))
       .replaceAll(/(?<=scrape_interval: ).*/g, `${scrapeIntervalMs / secondMs}s`)
-      .replace(/(?<=evaluation_interval: ).*/, `${ruleIntervalMs / secondMs}s\n  rule_query_offset: 0s`)
+      .replace(/(?<=evaluation_interval: ).*/, `${ruleIntervalMs / secondMs}s`)
+      .replace(/(?<=external_labels:\n)/, '    cluster: $(CLUSTER_NAME)\n')
       .replaceAll(/127\.0\.0\.1:91\d\d/g, address);
     this.config = parse(text);
+    this.rules[ruleFileName('shop-clients')] = ruleFile(...clientRules);
     for (const [name, rules] of shopRules(scrapeIntervalMs))
       this.rules[ruleFileName(`shop-${name}`)] = ruleFile(...rules);
   }
@@ -101,6 +105,15 @@ async function breaksAt(
   });
 }
 
+/** Finds the alerts that were pending or firing at any moment since then, and never in Prometheus. */
+async function falseAlerts(prometheus: Server, node: Server, sinceMs: number): Promise<Finding[]> {
+  const query = `group by (alertname, job) (count_over_time(ALERTS{job!="timbala"}[${Date.now() - sinceMs}ms]))`;
+  const [own, theirs] = [await resultOf(node, query), new Map(await resultOf(prometheus, query))];
+  return own
+    .filter(([subject]) => !theirs.has(subject) && !ofBadObjects.test(subject))
+    .map(([subject]) => ({ server: node.name, kind: 'false alerts', subject, detail: 'around the kill' }));
+}
+
 export async function runOperatorDay({
   t,
   folder,
@@ -110,6 +123,7 @@ export async function runOperatorDay({
   patienceMs = 60 * secondMs,
 }: Setting): Promise<void> {
   assert.equal(withoutApiServer, false);
+  process.env['CLUSTER_NAME'] = withPlaceholdersFilled('$(CLUSTER_NAME)');
   const [room, random] = [new ServerRoom(t, folder), new SeededRandom(seed)];
   const pick = <Item>(all: readonly Item[]): Item => present(all[Math.floor(random.float() * all.length)], 'an item');
   const [prometheus, members] = await Promise.all([
@@ -143,8 +157,9 @@ export async function runOperatorDay({
     const look = async (): Promise<Finding[]> => {
       const running = members.filter(({ isExpectedUp }) => isExpectedUp);
       const compared = compare(prometheus, running, { size: { ruleIntervalMs }, hasAlertRule: () => true });
+      const ofClients = compareClients(prometheus, running, ruleIntervalMs);
       const all = (
-        await Promise.all([compared, ...(isDisturbed ? [] : watches.map((watch) => watch.complaints()))])
+        await Promise.all([compared, ofClients, ...(isDisturbed ? [] : watches.map((watch) => watch.complaints()))])
       ).flat();
       return output.badJobs.length > 0 ? all.filter(isFinding) : all;
     };
@@ -153,7 +168,9 @@ export async function runOperatorDay({
   }
 
   await Promise.all([prometheus, ...members].map((server) => output.reach(server).then(() => server.start())));
-  await eventually(async () => assert.match(JSON.stringify(await victim.alertmanager.firing()), /Steady/));
+  await eventually(async () =>
+    assert.match(JSON.stringify(await victim.alertmanager.firing()), /"Steady","cluster":"first"/),
+  );
   await round('all servers are ready');
   const sinceMs = Date.now();
 
@@ -174,6 +191,13 @@ export async function runOperatorDay({
     ])
       await eventually(async () => assert.match(JSON.stringify(await dataAt(victim.url, path)), object));
 
+  const { activeTargets } = await dataAt<TargetsPage>(victim.url, 'targets');
+  assert.equal(
+    new Set(activeTargets.flatMap(({ node }) => node ?? [])).size,
+    members.length,
+    'a member scrapes nothing',
+  );
+  const killedMs = Date.now();
   delete output.rules[ruleFileName('shop-steady')];
   output.rules[ruleFileName('shop-steady', 2)] = steady;
   await Promise.all([publish(), sleep(6000 * random.float()).then(() => victim.kill())]);
@@ -190,6 +214,7 @@ export async function runOperatorDay({
   findings.add(
     await breaksAt(victim, sinceMs, 'ALERTS_FOR_STATE{alertname=~"Steady|Watchdog|Added"}', 3 * ruleIntervalMs),
   );
+  findings.add(await falseAlerts(prometheus, victim, killedMs));
   const counts = ['up', 'up == 1', '{__name__=~".+:.+"}', 'ALERTS'].map(
     async (query) =>
       `${(await dataAt<{ result: unknown[] }>(victim.url, `query?query=${encodeURIComponent(query)}`)).result.length} of ${query}`,

@@ -36,14 +36,12 @@ interface Node {
 async function open(dataDirectory: string): Promise<Node> {
   const retention = { timeMs: 365 * 24 * hourMs };
   const memory = planMemory(4 * gib, 2);
-  const evaluationIntervalMs = 60_000;
   const start: StorageStart = {
     dataDirectory,
     retention,
     modules: loadTestModules(),
     logLevel: 'error',
     memory,
-    evaluationIntervalMs,
   };
   const [ingesterToCompactor, compactorToIngester] = workers.createChannel();
   const [replicaIngester, ingesterToReplica] = workers.createChannel();

@@ -223,6 +223,19 @@ test('the key for the Prometheus Operator is added to any configuration', { skip
   }
 });
 
+const allowing = (directory: string) => ({
+  ...inStack,
+  prometheusOperator: { prometheus: 'a', directories: [directory] },
+});
+
+test('further directories for monitors reach the configuration', { skip: withoutHelm }, () => {
+  for (const config of [undefined, 'global: {}']) {
+    const manifests = manifestsOf(render({ ...allowing('/etc/prom-certs'), config }));
+    const { timbala } = parse(manifests.flatMap(({ data }) => data?.['timbala.yml'] ?? []).join(''));
+    assert.deepEqual(timbala.prometheus_operator_directories, ['/etc/prom-certs']);
+  }
+});
+
 test('values that would give a broken or an open cluster are refused', { skip: withoutHelm }, () => {
   const refused: [object, RegExp][] = [
     [{ replica: 5 }, /'replica' not allowed/],
@@ -236,6 +249,9 @@ test('values that would give a broken or an open cluster are refused', { skip: w
     [{ ...inStack, config: 'timbala: {limits: {series: 1}}' }, /can't add to this text/],
     [{ ...inStack, config: '{rule_files: []}' }, /can't add to this text/],
     [{ prometheusOperator: { configMaps: ['a'] } }, /Name it in prometheusOperator.prometheus/],
+    [allowing('/'), /the nodes' own files/],
+    [allowing('/var/lib/timbala/data'), /the nodes' own files/],
+    [{ ...allowing('/a'), config: 'timbala: {prometheus_operator: /etc/prometheus}' }, /can't add to this text/],
     [{ replicas: 2 }, /with two nodes, writes stop/],
     [{ zones: ['a', 'b'], replicas: 4 }, /need three zones/],
     [{ ...zones, replicas: 4 }, /a multiple of 3/],

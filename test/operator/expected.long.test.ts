@@ -35,7 +35,7 @@ test('every file that promtool accepts loads, and each job that is left out is n
   const [reasons, unexpected]: [string[], string[]] = [[], []];
   for (const [file, text] of accepted) {
     mountConfig(folder, text);
-    const reader = new GeneratedFolder(folder, { parser, files: operatorFiles, checkTls() {} });
+    const reader = new GeneratedFolder({ folder, furtherFolders: [] }, { parser, files: operatorFiles, checkTls() {} });
     const { mistake, jobs, rejected, externalLabels } = await reader.read(operatorFiles);
     if (mistake) unexpected.push(`${file}: ${mistake}`);
     assert.doesNotMatch(JSON.stringify([jobs, externalLabels]), /\$\((?:\w*SHARD|TOPOLOGY_ZONE|POD_NAME)/, file);

@@ -1,4 +1,4 @@
-// Exporters with hand-written HTTP, and addresses with mistakes, beside a real Prometheus.
+// Exporters and a discovery with hand-written HTTP, and addresses with mistakes, beside a real Prometheus.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
@@ -24,6 +24,8 @@ test('the same targets are up as in Prometheus, and the server of the node stays
     socket
       .on('error', () => {})
       .once('data', async (request) => {
+        if (request.includes('GET /list'))
+          return void socket.end(`HTTP/1.0 200 OK\nContent-Type: application/json\n\n[{"targets": ["${good}"]}]`);
         const [, index = 0, cut = ''] = /^GET \/(\d+)(?:\/(\d+))?/.exec(String(request)) ?? [];
         const response = responses[Number(index)]?.[1] ?? '';
         socket.write(response.slice(0, Number(cut)), 'latin1');
@@ -34,7 +36,7 @@ test('the same targets are up as in Prometheus, and the server of the node stays
   t.after(() => exporter.close());
   await once(exporter, 'listening');
   const { port } = exporter.address() as AddressInfo;
-  const good = `127.0.0.1:${port}`;
+  const good: string = `127.0.0.1:${port}`;
   const jobOf = (name: string, path: string, targets = [good]) => ({
     job_name: name,
     metrics_path: path,
@@ -55,6 +57,7 @@ test('the same targets are up as in Prometheus, and the server of the node stays
       jobOf(`cut at ${cut}`, `/0/${cut}`),
     ),
     { ...jobOf('scheme', '/0'), relabel_configs: [{ target_label: '__scheme__', replacement: 'htp' }] },
+    { ...jobOf('listed by hand', '/0', []), http_sd_configs: [{ url: `http://${good}/list` }] },
     jobOf('mistyped', '/0', mistyped),
   ];
   const { ours, theirs } = await startBoth(t, { global: { scrape_interval: '3s' }, scrape_configs: jobs });

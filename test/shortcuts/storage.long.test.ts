@@ -62,7 +62,7 @@ function rulesOver({ storage, clock }: World, bytesMax = 64 * mib) {
   const sessions: Session[] = [];
   const calls = new TypedCalls({
     clock,
-    engine,
+    engine: () => engine,
     rulesBytesMax: 64 * mib,
     control: () => new SharedQueryControl({ use: 'rule', allowance: 'all' }, memory),
     openSession: () => sessions[sessions.push(storage.reader.openQuerySession()) - 1] as Session,
@@ -71,7 +71,9 @@ function rulesOver({ storage, clock }: World, bytesMax = 64 * mib) {
   return async (texts: readonly string[], tenants: Tenants, isUnited: boolean) => {
     const queries = texts.map((text) => ({ text, timeMs: clock.nowMs(), isRepeated: true }));
     const patienceMs = isUnited ? minuteMs : undefined;
-    const results = await clock.runUntil(calls.evaluate({ id: 1, tenants, queuedMs: 0, queries, patienceMs }));
+    const results = await clock.runUntil(
+      calls.evaluate({ id: 1, tenants, queuedMs: 0, subqueryStepMs: minuteMs, queries, patienceMs }),
+    );
     assert.equal(memory.heldBytes, 0);
     return { results, readsCount: sessions.splice(0).length };
   };

@@ -9,13 +9,15 @@
 {{- define "timbala.config" -}}
 {{- $config := .Values.config }}
 {{- if include "timbala.operator" . }}
+  {{- $keys := dict "prometheus_operator" "/etc/prometheus" }}
+  {{- with .Values.prometheusOperator.directories }}{{ $_ := set $keys "prometheus_operator_directories" . }}{{ end }}
   {{- if not (and $config (kindIs "string" $config)) }}
-    {{- $config = mergeOverwrite ($config | default dict | deepCopy) (dict "timbala" (dict "prometheus_operator" "/etc/prometheus")) }}
-  {{- else if ne (((fromYaml $config).timbala).prometheus_operator | toString) "/etc/prometheus" }}
+    {{- $config = mergeOverwrite ($config | default dict | deepCopy) (dict "timbala" $keys) }}
+  {{- else if ne (toJson (fromYaml $config)) (mergeOverwrite (fromYaml $config) (dict "timbala" $keys) | toJson) }}
     {{- /* To parse and print the text would change values such as `on` and `010`. */}}
-    {{- $added := print $config "\ntimbala: {prometheus_operator: /etc/prometheus}\n" }}
+    {{- $added := print $config "\ntimbala: " (toJson $keys) "\n" }}
     {{- if or (hasKey (fromYaml $config) "timbala") (not (fromYaml $added).timbala) }}
-      {{- fail "config: the chart can't add to this text. Write `prometheus_operator: /etc/prometheus` below `timbala:` in it" }}
+      {{- fail (printf "config: the chart can't add to this text. Write this below `timbala:` in it:\n%s" (toYaml $keys)) }}
     {{- end }}
     {{- $config = $added }}
   {{- end }}
@@ -68,7 +70,15 @@ operator-{{ contains "/" . | ternary (print (dir .) "-" (sha256sum . | trunc 8))
       {{- fail (printf "extraVolumeMounts: %s is for the files of the Operator. Use prometheusOperator.secrets or prometheusOperator.configMaps" .mountPath) }}
     {{- end }}
   {{- end }}
-{{- else if or $given.secrets $given.configMaps }}
-  {{- fail "prometheusOperator: secrets and configMaps are for the jobs of a Prometheus object. Name it in prometheusOperator.prometheus" }}
+  {{- range $directory := $given.directories }}
+    {{- $path := print (clean . | trimSuffix "/") "/" }}
+    {{- range list "/etc/timbala/" "/etc/prometheus/config/" "/var/lib/timbala/" "/proc/" }}
+      {{- if or (hasPrefix $path .) (hasPrefix . $path) }}
+        {{- fail (printf "prometheusOperator.directories: with %s, anyone who can create a monitor could read the nodes' own files in %s. Mount the certificates elsewhere" $directory .) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- else if or $given.secrets $given.configMaps $given.directories }}
+  {{- fail "prometheusOperator: secrets, configMaps and directories are for the jobs of a Prometheus object. Name it in prometheusOperator.prometheus" }}
 {{- end }}
 {{- end }}

@@ -1,5 +1,5 @@
 // Corrects the head of a response that a script or a small device has written, before Node's parser sees it. Even in its lenient mode,
-// that parser refuses heads that Prometheus takes. Only for targets: our own server stays strict, because a proxy in front of it could
+// that parser refuses heads that Prometheus takes. Our own server stays strict, because a proxy in front of it could
 // read a doubtful request in another way.
 import type { Socket } from 'node:net';
 import { kib } from '../../base/index.ts';

@@ -12,7 +12,7 @@ export const streamedGet: StreamingClient['get'] = (url, options, signal, listen
     const proxy = options.proxy && proxyFor(url, options.proxy, process.env, 'HTTP_NOT_SENT');
     const sent = startRequest(
       url,
-      { headers: options.headers, idleMs: hourMs, isLenient: options.isLenient },
+      { headers: options.headers, idleMs: hourMs, isLenient: true },
       { tls: options.tls, proxy, isKept: true },
     );
     let received: IncomingMessage | undefined;

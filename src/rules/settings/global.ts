@@ -17,19 +17,25 @@ export const globalKeys = {
   external_labels: namedTexts,
 };
 
-/** The offset is for remote write, which arrives late. */
+/** Remote write arrives late. The jobs of the Operator are scraped here, and need only the time for a failover. */
 export const usualGlobal: GlobalSettings = {
   intervalMs: minuteMs,
   queryOffsetMs: 30 * secondMs,
+  generatedOffsetMs: 5 * secondMs,
   externalLabels: Labels.empty,
 };
 
 /** Reads the document. `place`: what errors call it. Throws RULES_INVALID. */
+export const parseGlobalKeys = (yaml: string, place: string) =>
+  new ConfigFile(yaml, place, 'RULES_INVALID').parse(section(globalKeys));
+
+/** Like `parseGlobalKeys`, with the defaults filled in. */
 export function parseGlobal(yaml: string, place: string): GlobalSettings {
-  const given = new ConfigFile(yaml, place, 'RULES_INVALID').parse(section(globalKeys));
+  const given = parseGlobalKeys(yaml, place);
   return {
     intervalMs: given.evaluation_interval || usualGlobal.intervalMs,
     queryOffsetMs: given.rule_query_offset ?? usualGlobal.queryOffsetMs,
+    generatedOffsetMs: given.rule_query_offset ?? usualGlobal.generatedOffsetMs,
     externalLabels: Labels.of(given.external_labels),
   };
 }
@@ -38,18 +44,19 @@ export function parseGlobal(yaml: string, place: string): GlobalSettings {
 export const storedLabelsOf = (externalLabels: Labels, replicaLabels: readonly string[]): Labels =>
   externalLabels.without('__replica__', ...replicaLabels);
 
-/**
- * The document for the section of a configuration file, without the settings for scraping. Empty if nothing is left. As in Prometheus,
- * external labels may name environment variables.
- */
+/** As in Prometheus, the value of an external label may name environment variables. */
+export const withVariables = (value: string, variable: (name: string) => string | undefined): string =>
+  value.replaceAll(/\$(?:\$|\{(\w+)\}|(\w+))/g, (_all, braced?: string, bare?: string) => {
+    const name = braced ?? bare;
+    return name === undefined ? '$' : (variable(name) ?? '');
+  });
+
+/** The document for the section of a configuration file, without the settings for scraping. Empty if nothing is left. */
 export function globalAt(file: ConfigFile, variable: (name: string) => string | undefined): string {
   const given = file.parse(z.looseObject(globalKeys, 'expected settings such as evaluation_interval'), ['global']);
-  const expanded = (value: string): string =>
-    value.replaceAll(/\$(?:\$|\{(\w+)\}|(\w+))/g, (_all, braced?: string, bare?: string) => {
-      const name = braced ?? bare;
-      return name === undefined ? '$' : (variable(name) ?? '');
-    });
-  const labels = Labels.of(given.external_labels.map(([name, value]) => [name, expanded(value)] as const));
+  const labels = Labels.of(
+    given.external_labels.map(([name, value]) => [name, withVariables(value, variable)] as const),
+  );
   const document = {
     ...(given.evaluation_interval > 0 && { evaluation_interval: formatDuration(given.evaluation_interval) }),
     ...(given.rule_query_offset !== undefined && { rule_query_offset: formatDuration(given.rule_query_offset) }),

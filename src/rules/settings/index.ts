@@ -1,2 +1,12 @@
 export { type AlertingSettings, alertingAt, alertingSection, type AlertmanagerSettings } from './alerting.ts';
-export { globalAt, globalKeys, interval, namedTexts, parseGlobal, storedLabelsOf, usualGlobal } from './global.ts';
+export {
+  globalAt,
+  globalKeys,
+  interval,
+  namedTexts,
+  parseGlobal,
+  parseGlobalKeys,
+  storedLabelsOf,
+  usualGlobal,
+  withVariables,
+} from './global.ts';

@@ -92,7 +92,12 @@ class UnitRun {
 
   constructor(test: UnitTest, definitions: readonly GroupDefinition[], stepMs: number, terms: RunTerms) {
     const storage = new MemoryStorage(stepMs);
-    const global = { intervalMs: stepMs, queryOffsetMs: 0, externalLabels: Labels.of(test.external_labels) };
+    const global = {
+      intervalMs: stepMs,
+      queryOffsetMs: 0,
+      generatedOffsetMs: 0,
+      externalLabels: Labels.of(test.external_labels),
+    };
     this.#test = test;
     this.#stepMs = stepMs;
     this.#terms = terms;

@@ -21,6 +21,7 @@ import { type MetricFamily, single } from '../metrics/registry.ts';
 import type { CheckedFile, FileChecks } from './checked-file.ts';
 import { EndedSections } from './ended-sections.ts';
 import type { NodeFile } from './node-file.ts';
+import type { ShownFile } from './shown-file.ts';
 import { openWatchedFile, type WatchedFile } from '../watched-file.ts';
 
 export interface ConfigurationPorts {
@@ -221,9 +222,9 @@ export class NodeConfiguration {
     };
   }
 
-  /** The file that is in force as YAML, without secrets. Empty without a file. */
-  async shown(): Promise<string> {
-    return this.#file ? (await loadNodeFile()).shownFile(this.#file) : '';
+  /** The file that is in force, without secrets. */
+  async shown(): Promise<ShownFile | undefined> {
+    return this.#file && (await loadNodeFile()).shownFile(this.#file);
   }
 
   metrics(): MetricFamily[] {

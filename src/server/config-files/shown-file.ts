@@ -1,13 +1,14 @@
 // The settings of a file for GET /api/v1/status/config. They are written from its values, so comments and anchors are gone.
-import { printYaml } from '../../documents/yaml/index.ts';
 import { maskedSettings } from '../../targets/index.ts';
 import { keysAt } from '../sections.ts';
 import { type NodeFile, sourceOf } from './node-file.ts';
 
 const entriesOf = (value: unknown): [string, unknown][] => (value instanceof Object ? Object.entries(value) : []);
 
+export type ShownFile = Readonly<Record<string, unknown>> & { readonly global: object };
+
 /** Nobody has checked what an ignored entry holds, so only its name is shown. */
-export function shownFile(file: NodeFile): string {
+export function shownFile(file: NodeFile): ShownFile {
   const [source, { ignored }] = [sourceOf(file), file];
   const { read = [], unread = [] } = Object.groupBy(entriesOf(source.valueAt(['global'])), ([key]) =>
     Object.hasOwn(keysAt('global'), key) ? 'read' : 'unread',
@@ -15,5 +16,5 @@ export function shownFile(file: NodeFile): string {
   const sections = entriesOf(source.content).filter(([name]) => name !== 'global' && !ignored.includes(name));
   const names = [...ignored, ...unread.map(([key]) => `global.${key}`)];
   const shown = { global: Object.fromEntries(read), ...Object.fromEntries(sections) };
-  return printYaml(maskedSettings(shown)) + (names.length > 0 ? printYaml({ ignored: names }) : '');
+  return { ...(maskedSettings(shown) as ShownFile), ...(names.length > 0 && { ignored: names }) };
 }

@@ -14,21 +14,23 @@ import {
 } from '../../base/index.ts';
 import { demandRoomFor, type DocumentChange } from '../../documents/index.ts';
 import { anyText, ConfigFile, list } from '../../documents/yaml/index.ts';
-import { Labels, tenantLabel } from '../../model/index.ts';
+import { tenantLabel } from '../../model/index.ts';
 import { documentsOfFiles, type GroupDefaults, type RuleFileText } from '../../rules/index.ts';
 import { globalKeys } from '../../rules/settings/index.ts';
 import { defaultsAt, jobAt, type ScrapeJob } from '../../scrape/settings/index.ts';
-import { generatedPath } from '../../targets/index.ts';
+import { type Confinement, generatedPath } from '../../targets/index.ts';
+import type { GlobalIntervals } from '../global-settings.ts';
 import { objectOfJob, reasonAbout, titleOf } from './objects.ts';
+import { placeholdersIn, withoutShards } from './placeholders.ts';
 
 const bytesMax = 32 * mib;
 const jobsMax = 5000;
 /** While it is parsed, a text takes a hundred times its size. */
 const jobLengthMax = mib / 2;
 
-/** `paths`: the files that it names. */
+/** `paths`: the files that it names. `placeholders`: the variables that it names, which are not filled in. */
 export type ParsedJob = { readonly name: string } & (
-  | { readonly job: ScrapeJob; readonly paths: readonly string[] }
+  | { readonly job: ScrapeJob; readonly paths: readonly string[]; readonly placeholders: readonly string[] }
   | { readonly mistake: string }
 );
 
@@ -36,10 +38,10 @@ export interface GeneratedFile {
   /** By a hash of their text. Undefined: the caller has said that it knows this one. */
   readonly jobs: ReadonlyMap<string, ParsedJob | undefined>;
   /** Not checked yet, because it names files. */
-  readonly alerting: { readonly alertmanagers: readonly unknown[] };
-  readonly externalLabels: Labels['pairs'];
-  /** Those that have a placeholder for the pod or its zone. */
-  readonly podLabelNames: readonly string[];
+  readonly alerting: { readonly alertmanagers: readonly unknown[]; readonly alert_relabel_configs?: unknown };
+  /** The external labels, with their placeholders. */
+  readonly writtenLabels: readonly (readonly [string, string])[];
+  readonly intervals: GlobalIntervals;
   readonly groupDefaults: GroupDefaults;
   /** The Operator names a pattern for each. */
   readonly ruleMapsCount: number;
@@ -47,7 +49,7 @@ export interface GeneratedFile {
 }
 
 interface PackedFile {
-  readonly folder: string;
+  readonly confinement: Confinement;
   readonly path: string;
   readonly base64: string;
   readonly knownJobs: ReadonlySet<string>;
@@ -77,19 +79,7 @@ function unpacked({ path, base64 }: PackedFile): string {
   }
 }
 
-/** The Operator's own pods each keep a share of the targets. Members share them in their own way. */
-function withoutShards(value: unknown): unknown {
-  if (typeof value === 'string') return value.replaceAll('$(SHARD)', '0');
-  if (!(value instanceof Object)) return value;
-  if (!Array.isArray(value))
-    return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, withoutShards(each)]));
-  const isOfShard = (step: { action?: unknown; regex?: unknown } | null): boolean =>
-    /^"keep"$/i.test(JSON.stringify(step?.action)) &&
-    /\$\((?:SHARD|INZONE_SHARD|TOPOLOGY_ZONE)\)/.test(JSON.stringify(step?.regex));
-  return value.filter((each) => !isOfShard(each)).map(withoutShards);
-}
-
-function jobOf(written: unknown, generatedIn: string, global: Parameters<typeof jobAt>[3]): ParsedJob {
+function jobOf(written: unknown, generatedIn: Confinement, global: Parameters<typeof jobAt>[3]): ParsedJob {
   const name = z.object({ job_name: z.string() }).safeParse(written).data?.job_name ?? 'without a name';
   const paths: string[] = [];
   // Volumes change at different moments, so a certificate is judged when a scrape needs it.
@@ -111,7 +101,12 @@ function jobOf(written: unknown, generatedIn: string, global: Parameters<typeof 
       ...job.static_configs.flatMap(({ labels }) => labels.map(([label]) => label)),
     ];
     if (labelNames.includes(tenantLabel)) throw new Error(`a generated job can't set ${tenantLabel}`);
-    return { name, job: { ...job, generatedIn }, paths: [...paths, ...patterns] };
+    return {
+      name,
+      job: { ...job, generatedIn },
+      paths: [...paths, ...patterns],
+      placeholders: placeholdersIn(file.content),
+    };
   } catch (error) {
     reportIfBug(error);
     return { name, mistake: reasonAbout(objectOfJob(name), error) };
@@ -134,7 +129,7 @@ function contentOfJob(text: string): unknown {
 const contentOfPiece = remembering((yaml) => new ConfigFile(yaml, '', 'CONFIG_FILE').content);
 
 /** Throws if the text is not YAML that the Operator can have written. */
-function jobOfText(text: string, generatedIn: string, global: Parameters<typeof jobAt>[3]): ParsedJob {
+function jobOfText(text: string, generatedIn: Confinement, global: Parameters<typeof jobAt>[3]): ParsedJob {
   const name = /^[- ] job_name: (.*)/m.exec(text)?.[1] ?? 'without a name';
   if (text.length > jobLengthMax) return { name, mistake: `it is larger than ${jobLengthMax / mib} MiB; split it` };
   if (/[\u2028\u2029]/.test(text))
@@ -149,7 +144,7 @@ function jobOfText(text: string, generatedIn: string, global: Parameters<typeof 
 
 /** `jobTexts`: items of `scrape_configs` that were cut out of `yaml`. */
 function generatedOf(
-  { folder, path, knownJobs }: PackedFile,
+  { confinement, path, knownJobs }: PackedFile,
   yaml: string,
   jobTexts: readonly string[],
 ): GeneratedFile {
@@ -167,16 +162,14 @@ function generatedOf(
     const hash = hashText(JSON.stringify(global.defaults) + text);
     jobs.set(hash, knownJobs.has(hash) ? undefined : parse());
   };
-  for (const text of jobTexts) add(text, () => jobOfText(text, folder, global));
-  for (const written of given.scrape_configs) add(JSON.stringify([written]), () => jobOf(written, folder, global));
-  const { ofPod = [], common = [] } = Object.groupBy(given.global.external_labels, ([, value]) =>
-    /\$[({]\w+[)}]/.test(value) ? 'ofPod' : 'common',
-  );
+  for (const text of jobTexts) add(text, () => jobOfText(text, confinement, global));
+  for (const written of given.scrape_configs) add(JSON.stringify([written]), () => jobOf(written, confinement, global));
+  const { scrape_interval, scrape_timeout } = global.defaults;
   return {
     jobs,
     alerting: withoutShards(given.alerting) as GeneratedFile['alerting'],
-    externalLabels: Labels.of(common).pairs,
-    podLabelNames: ofPod.map(([name]) => name),
+    writtenLabels: given.global.external_labels,
+    intervals: { scrape_interval, scrape_timeout, evaluation_interval: given.global.evaluation_interval },
     groupDefaults: { interval: given.global.evaluation_interval, query_offset: given.global.rule_query_offset },
     ruleMapsCount: given.rule_files.length,
     hasRemoteWrite: given.remote_write.length > 0,

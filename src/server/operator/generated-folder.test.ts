@@ -8,14 +8,16 @@ import { scratchFolder } from '../../../test/scrape/support.ts';
 import { mib } from '../../base/index.ts';
 import { operatorFiles } from '../../node/index.ts';
 import { confinedFiles } from '../../targets/index.ts';
+import { parseNodeFile } from '../config-files/node-file.ts';
 import { generatedParser as parser } from './generated-file.ts';
 import { GeneratedFolder } from './generated-folder.ts';
 
 const job = (name: string, more = {}) => ({ job_name: `podMonitor/shop/${name}/0`, ...more });
 
-function open() {
+function open(variables: Readonly<Record<string, string>> = {}) {
   const folder = scratchFolder();
-  const reader = new GeneratedFolder(folder, { parser, files: operatorFiles, checkTls() {} });
+  const files = { ...operatorFiles, variable: (name: string) => variables[name] };
+  const reader = new GeneratedFolder({ folder, furtherFolders: [] }, { parser, files, checkTls() {} });
   const read = async (config?: string | object) => {
     if (config !== undefined) mountConfig(folder, typeof config === 'string' ? config : generatedYaml(config));
     const settings = await reader.read(operatorFiles);
@@ -145,7 +147,7 @@ test('no key of a generated job leads to a file outside its volumes, or to the e
   writeFileSync(own, 'hush');
   mountVolume(join(folder, 'certs'), { 'a.json': 'allowed' });
   symlinkSync(own, join(folder, 'certs/link.json'));
-  const files = confinedFiles(operatorFiles, folder);
+  const files = confinedFiles(operatorFiles, { folder, furtherFolders: [] });
   assert.equal(await files.readText('/etc/prometheus/certs/a.json'), 'allowed');
   assert.deepEqual(await files.findFiles('../certs/a*', '/etc/prometheus/config_out'), [
     '/etc/prometheus/certs/a.json',
@@ -168,4 +170,44 @@ test('no key of a generated job leads to a file outside its volumes, or to the e
     });
     assert.equal(problems.match(/is forbidden/g)?.length, uses.length + 1, path);
   }
+});
+
+test('variables are filled into external labels and the relabeling of alerts, and named elsewhere', async () => {
+  const labels = { a: '$(SITE)', b: 'eu-${SITE}', c: '$SITE$$', d: '$(SITE)-$(SHARD)', e: '$POD_NAME', f: '$(UNSET)' };
+  const settings = await open({ SITE: 'north', POD_NAME: 'first', TOKEN: 'hush' }).read({
+    global: { external_labels: labels },
+    scrape_configs: [job('a', { bearer_token: '$(TOKEN)' })],
+    alerting: {
+      alert_relabel_configs: [{ target_label: 'site', replacement: '$(SITE)${1}' }],
+      alertmanagers: [{ bearer_token: '$(TOKEN)' }],
+    },
+  });
+  assert.deepEqual(
+    [settings.externalLabels, settings.podLabelNames, settings.lostLabels],
+    [['a', 'north', 'b', 'eu-north', 'c', 'north$'], ['d', 'e'], [{ label: 'f', variable: 'UNSET' }]],
+  );
+  assert.equal(settings.alertmanagers[0]?.alert_relabel_configs[0]?.replacement, 'north${1}');
+  assert.deepEqual(
+    settings.warnings.map(({ what }) => what.split(',')[0]),
+    ['Prometheus spec.alerting has $(TOKEN)', 'PodMonitor shop/a has $(TOKEN)'],
+  );
+  assert.doesNotMatch(JSON.stringify(settings), /hush/);
+});
+
+test("a further folder can be read, but not left, and none may hold the node's own secrets", async () => {
+  const root = scratchFolder();
+  for (const name of ['istio', 'istio-other']) mountVolume(join(root, name), { key: name });
+  symlinkSync(join(root, 'istio-other/key'), join(root, 'istio/link'));
+  const allowing = (directory: string) => {
+    const readText = () => `timbala: {prometheus_operator: /stack, prometheus_operator_directories: [${directory}]}`;
+    const around = { readText, findFiles: () => [], variable: () => undefined, checkTls() {} };
+    return parseNodeFile('/own/node.yml', around).settings.operator ?? assert.fail();
+  };
+  const files = confinedFiles(operatorFiles, allowing(`${root}/istio/`));
+  assert.equal(await files.readText(`${root}/istio/key`), 'istio');
+  for (const path of ['istio-other/key', 'istio/../istio-other/key', 'istio/link'])
+    await assert.rejects(async () => files.readText(`${root}/${path}`), /FILE_FORBIDDEN/);
+  for (const directory of ['/', '/own', '/stack/config', '/a/../proc'])
+    assert.throws(() => allowing(directory), /line 1: .*could read/);
+  assert.throws(() => allowing('istio'), /an absolute path/);
 });

@@ -1,14 +1,24 @@
 // Reads the folder of `timbala.prometheus_operator`. Unlike the node's own file, it has many authors, so it is never refused as a whole
 // for one of them. If the generated file itself can't be used, the last good one counts, and no rule changes.
+import type { Problem } from '../../api/index.ts';
 import { errorText, hasCode, present, reportIfBug } from '../../base/index.ts';
 import { type DocumentChange, generatedPrefix } from '../../documents/index.ts';
 import { ConfigFile } from '../../documents/yaml/index.ts';
 import { type OperatorFiles, type SettingChecks, withFiles } from '../../ports/index.ts';
 import { alertingAt, type AlertmanagerSettings } from '../../rules/settings/index.ts';
 import type { ScrapeJob } from '../../scrape/settings/index.ts';
-import { confinedFiles, generatedPath } from '../../targets/index.ts';
+import { confinedFiles, type Confinement, generatedPath } from '../../targets/index.ts';
 import type { GeneratedFile, GeneratedParser, ParsedJob } from './generated-file.ts';
-import { objectOfJob, reasonAbout, type RejectedObject, rejectedRules, rejection, titleOf } from './objects.ts';
+import {
+  objectOfJob,
+  reasonAbout,
+  type RejectedObject,
+  rejectedRules,
+  rejection,
+  titleOf,
+  unfilled,
+} from './objects.ts';
+import { type FilledLabels, filledLabels, filledSettings, placeholdersIn } from './placeholders.ts';
 
 /** As many as the chart mounts. */
 const ruleMapsMax = 32;
@@ -16,13 +26,15 @@ const ruleMapsMax = 32;
 /** The groups by the name of their file. Undefined: the file has a mistake, and keeps those that are in force. */
 export type GeneratedRules = ReadonlyMap<string, readonly DocumentChange[] | undefined>;
 
-export interface GeneratedSettings extends Pick<GeneratedFile, 'externalLabels' | 'podLabelNames' | 'hasRemoteWrite'> {
+export interface GeneratedSettings extends FilledLabels, Pick<GeneratedFile, 'intervals' | 'hasRemoteWrite'> {
   /** One that has not changed stays the same object. */
   readonly jobs: readonly ScrapeJob[];
   readonly alertmanagers: readonly AlertmanagerSettings[];
   /** Undefined: no rule changes. */
   readonly rules: GeneratedRules | undefined;
   readonly rejected: readonly RejectedObject[];
+  /** About placeholders that are used as they stand. */
+  readonly warnings: readonly Problem[];
   /** Of the generated file as it is now. Empty if it has none. */
   readonly mistake: string;
   /** The last good generated file. */
@@ -37,8 +49,10 @@ export interface FolderPorts extends Pick<SettingChecks, 'checkTls'> {
   readonly keptBase64?: string | undefined;
 }
 
+const noIntervals = { scrape_interval: 0, scrape_timeout: 0, evaluation_interval: 0 };
+
 export class GeneratedFolder {
-  readonly #folder: string;
+  readonly #confinement: Confinement;
   readonly #path: string;
   readonly #ports: FolderPorts;
   #good: (Omit<GeneratedFile, 'jobs'> & { readonly base64: string }) | undefined;
@@ -46,9 +60,9 @@ export class GeneratedFolder {
   #alertmanagers: (AlertmanagerSettings | undefined)[] = [];
   #ruleFiles = new Map<string, { readonly text: string; readonly groups: Promise<DocumentChange[]> }>();
 
-  constructor(folder: string, ports: FolderPorts) {
-    this.#folder = folder;
-    this.#path = `${folder}/config/prometheus.yaml.gz`;
+  constructor(confinement: Confinement, ports: FolderPorts) {
+    this.#confinement = confinement;
+    this.#path = `${confinement.folder}/config/prometheus.yaml.gz`;
     this.#ports = ports;
   }
 
@@ -66,23 +80,37 @@ export class GeneratedFolder {
       mistake = errorText(error);
       if (!this.#good && keptBase64) await this.#parse(keptBase64).catch(reportIfBug);
     }
-    const { externalLabels = [], podLabelNames = [], hasRemoteWrite = false, base64 } = this.#good ?? {};
+    const { writtenLabels = [], intervals = noIntervals, hasRemoteWrite = false, base64 } = this.#good ?? {};
     const [jobs, alertmanagers] = [await this.#usableJobs(rejected), await this.#readAlerting(files, rejected)];
-    return { jobs, alertmanagers, rules, rejected, mistake, externalLabels, podLabelNames, hasRemoteWrite, base64 };
+    const [labels, warnings] = [filledLabels(writtenLabels, this.#ports.files.variable), this.#warnings()];
+    return { jobs, alertmanagers, rules, rejected, warnings, mistake, ...labels, intervals, hasRemoteWrite, base64 };
+  }
+
+  #warnings(): Problem[] {
+    const ofJobs = this.#jobs
+      .values()
+      .flatMap((job) => ('placeholders' in job ? unfilled(objectOfJob(job.name), job.placeholders) : []));
+    const ofAlerts = unfilled(
+      { kind: 'Prometheus', name: 'spec.alerting' },
+      placeholdersIn(this.#good?.alerting ?? {}),
+    );
+    // A monitor has a job for each of its endpoints.
+    return [...new Map([...ofAlerts, ...ofJobs].map((problem) => [problem.what, problem])).values()];
   }
 
   async #parse(base64: string): Promise<void> {
     if (base64 === this.#good?.base64) return;
-    const packed = { folder: this.#folder, path: this.#path, base64, knownJobs: new Set(this.#jobs.keys()) };
+    const packed = { confinement: this.#confinement, path: this.#path, base64, knownJobs: new Set(this.#jobs.keys()) };
     const { jobs, ...rest } = await this.#ports.parser.config(packed);
     this.#jobs = new Map(jobs.entries().map(([hash, job]) => [hash, present(job ?? this.#jobs.get(hash), 'a job')]));
     if (JSON.stringify(rest.groupDefaults) !== JSON.stringify(this.#good?.groupDefaults)) this.#ruleFiles.clear();
-    this.#good = { ...rest, base64 };
+    const steps = filledSettings(rest.alerting.alert_relabel_configs ?? [], this.#ports.files.variable);
+    this.#good = { ...rest, alerting: { ...rest.alerting, alert_relabel_configs: steps }, base64 };
   }
 
   /** A job that names a forbidden file stays, so that its targets are down and its authors notice. It sends them no request. */
   async #usableJobs(rejected: RejectedObject[]): Promise<ScrapeJob[]> {
-    const { realPath } = confinedFiles(this.#ports.files, this.#folder);
+    const { realPath } = confinedFiles(this.#ports.files, this.#confinement);
     const refusals = new Map<string, string>();
     for (const path of new Set(this.#jobs.values().flatMap((each) => ('paths' in each ? each.paths : [])))) {
       const error = await Promise.resolve(realPath(path)).catch((thrown: unknown) => reportIfBug(thrown) ?? thrown);
@@ -111,14 +139,14 @@ export class GeneratedFolder {
       const object = { kind: 'Prometheus', name: `spec.alerting.alertmanagers[${index}]` };
       const file = ConfigFile.of({ alerting: { ...alerting, alertmanagers: [entry] } }, titleOf(object));
       try {
-        const { relabeling, alertmanagers } = await withFiles(confinedFiles(files, this.#folder), (atHand) =>
+        const { relabeling, alertmanagers } = await withFiles(confinedFiles(files, this.#confinement), (atHand) =>
           alertingAt(file, generatedPath, { ...atHand, checkTls: this.#ports.checkTls }),
         );
         const settings = present(alertmanagers[0], 'an Alertmanager');
         return {
           ...settings,
           alert_relabel_configs: [...relabeling, ...settings.alert_relabel_configs],
-          generatedIn: this.#folder,
+          generatedIn: this.#confinement,
         };
       } catch (error) {
         reportIfBug(error);
@@ -133,7 +161,7 @@ export class GeneratedFolder {
 
   async #readRules(files: OperatorFiles, rejected: RejectedObject[]): Promise<GeneratedRules> {
     const { ruleMapsCount, groupDefaults: defaults } = present(this.#good, 'the generated file');
-    const names = ruleMapsCount === 0 ? [] : await files.findFiles('*.yaml', `${this.#folder}/rules`);
+    const names = ruleMapsCount === 0 ? [] : await files.findFiles('*.yaml', `${this.#confinement.folder}/rules`);
     if (ruleMapsCount > ruleMapsMax) {
       const reason = `they fill ${ruleMapsCount} ConfigMaps, and only ${ruleMapsMax} are mounted`;
       rejected.push(rejection({ kind: 'Prometheus', name: 'spec.ruleSelector' }, 'selects too many rules', reason));
@@ -143,7 +171,7 @@ export class GeneratedFolder {
     this.#ruleFiles = new Map();
     for (const name of names) {
       try {
-        const path = `${this.#folder}/rules/${name}`;
+        const path = `${this.#confinement.folder}/rules/${name}`;
         const [text, known] = [await files.readText(path), before.get(name)];
         const groups =
           known?.text === text

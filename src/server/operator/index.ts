@@ -1,4 +1,5 @@
 export type { GeneratedSettings } from './generated-folder.ts';
+export { lostLabelProblems } from './objects.ts';
 export { OperatorService } from './service.ts';
 
 /** For `timbala config check`, which needs no worker. */

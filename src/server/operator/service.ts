@@ -6,19 +6,22 @@ import { type Members, struct, text } from '../../cluster/members/index.ts';
 import { Labels, type Tenants } from '../../model/index.ts';
 import { type Disk, waitAtMost, type WorkerHandle } from '../../ports/index.ts';
 import { stateFiles } from '../../storage/index.ts';
+import type { Confinement } from '../../targets/index.ts';
 import type { ConfigurationPorts } from '../config-files/configuration.ts';
+import type { NodeGlobals } from '../global-settings.ts';
 import type { DocumentService } from '../documents/document-service.ts';
 import type { FeatureProblems, ListeningNode, NodeFeature, NodeView } from '../feature.ts';
 import { family, type MetricFamily, single } from '../metrics/registry.ts';
 import type { QueryPool } from '../query/pool.ts';
 import { unpackSamples } from '../query/typed-query.ts';
 import type { GeneratedSettings } from './generated-folder.ts';
-import { type RejectedObject, rejectedRules, titleOf } from './objects.ts';
+import { lostLabelProblems, type RejectedObject, rejectedRules, titleOf } from './objects.ts';
 import { type FileHashes, RulePublisher, settleMs } from './rule-publisher.ts';
 
 export interface OperatorServiceOptions extends ConfigurationPorts {
   readonly disk: Disk;
   readonly documents: DocumentService;
+  readonly globals: NodeGlobals;
   readonly members: Members;
   readonly queries: QueryPool;
   /** True if --scrape is neither on nor off. */
@@ -40,11 +43,11 @@ const hashesQuestion = {
 /** A start or a reload waits so long for the generated files, and then goes on beside them. */
 const patienceMs = 10 * secondMs;
 
-export class OperatorService implements NodeFeature<string | undefined> {
+export class OperatorService implements NodeFeature<Confinement | undefined> {
   readonly #options: OperatorServiceOptions;
   readonly #publisher: RulePublisher;
   #watch:
-    | { readonly folder: string; readonly stop: AbortController; readonly opened: Promise<() => Promise<void>> }
+    | { readonly key: string; readonly stop: AbortController; readonly opened: Promise<() => Promise<void>> }
     | undefined;
   #settings: GeneratedSettings | undefined;
 
@@ -70,24 +73,25 @@ export class OperatorService implements NodeFeature<string | undefined> {
   /** The pages Targets and Rules show each job and group. */
   readonly shownSettings = async () => ({});
 
-  async apply(folder: string | undefined): Promise<void> {
-    await waitAtMost(this.#options.clock, patienceMs, this.#follow(folder).catch(reportIfBug));
+  async apply(confinement: Confinement | undefined): Promise<void> {
+    await waitAtMost(this.#options.clock, patienceMs, this.#follow(confinement).catch(reportIfBug));
   }
 
-  async #follow(folder: string | undefined): Promise<void> {
-    if (this.#watch && this.#watch.folder === folder) return (await this.#watch.opened)();
+  async #follow(confinement: Confinement | undefined): Promise<void> {
+    const key = JSON.stringify(confinement);
+    if (this.#watch && this.#watch.key === key) return (await this.#watch.opened)();
     this.#watch?.stop.abort();
     this.#watch = undefined;
-    if (folder === undefined) {
+    if (!confinement) {
       await this.#take(undefined);
       const [{ disk }, { name }] = [this.#options, stateFiles.generatedConfig];
       return disk.exists(name) ? disk.removeFile(name) : undefined;
     }
     const stop = new AbortController();
     const opened = import('./watched-folder.ts').then(({ watchFolder }) =>
-      watchFolder(folder, this.#options, (settings) => this.#take(settings), stop.signal),
+      watchFolder(confinement, this.#options, (settings) => this.#take(settings), stop.signal),
     );
-    this.#watch = { folder, stop, opened };
+    this.#watch = { key, stop, opened };
     await opened;
   }
 
@@ -143,9 +147,13 @@ export class OperatorService implements NodeFeature<string | undefined> {
   async problems(_: NodeView, tenants: Tenants): Promise<FeatureProblems> {
     const settings = this.#settings;
     if (!settings || tenants !== 'all') return { problems: [] };
-    const { clock, lacksScrapeOption } = this.#options;
+    const { clock, globals, lacksScrapeOption } = this.#options;
     const { hindrance, differences, unfitting } = this.#publisher;
-    const problems = this.#rejected.map(({ problem }) => problem);
+    const problems = [
+      ...this.#rejected.map(({ problem }) => problem),
+      ...lostLabelProblems(settings, await globals.externalLabels().catch(fallBackTo(Labels.empty))),
+      ...settings.warnings,
+    ];
     const add = (level: Problem['level'], what: string, remedy: string): void =>
       void problems.push({ level, what, remedy });
     if (settings.mistake) {
@@ -197,11 +205,13 @@ export class OperatorService implements NodeFeature<string | undefined> {
   }
 
   /** Whether a target has several `up`, which differ only in the external labels of this Prometheus. */
-  async #isDoubled({ externalLabels, podLabelNames }: GeneratedSettings): Promise<boolean> {
+  async #isDoubled({ externalLabels, podLabelNames, lostLabels }: GeneratedSettings): Promise<boolean> {
     const { queries, clock } = this.#options;
     const labels = new Labels(externalLabels).entries();
     const matchers = labels.map(([name, value]) => `${JSON.stringify(name)}=~${JSON.stringify(`\\Q${value}\\E|`)}`);
-    const names = [...labels.map(([name]) => name), ...podLabelNames].map((name) => JSON.stringify(name));
+    const names = [...labels.map(([name]) => name), ...podLabelNames, ...lostLabels.map(({ label }) => label)].map(
+      (name) => JSON.stringify(name),
+    );
     const query = `count(count without (${names.join()}) (up{${matchers.join()}}) > 1)`;
     const [result] = await queries.evaluate([{ text: query, timeMs: clock.nowMs() }]);
     return result !== undefined && !('error' in result) && unpackSamples(result).length > 0;

@@ -2,6 +2,7 @@
 // start without a usable one still scrapes and alerts. It has passwords, so only its owner can read it, and no snapshot has it.
 import { errorMessage, reportIfBug } from '../../base/index.ts';
 import { stateFiles, StateFiles } from '../../storage/index.ts';
+import type { Confinement } from '../../targets/index.ts';
 import { OnDemandWorker } from '../on-demand-worker.ts';
 import { openWatchedFile } from '../watched-file.ts';
 import type { GeneratedParser } from './generated-file.ts';
@@ -10,7 +11,7 @@ import type { OperatorServiceOptions } from './service.ts';
 
 /** Resolves when `take` has had the first settings, to a function that reads them again. */
 export async function watchFolder(
-  path: string,
+  confinement: Confinement,
   { clock, log, disk, files, settingChecks, spawn }: OperatorServiceOptions,
   take: (settings: GeneratedSettings) => Promise<void>,
   signal: AbortSignal,
@@ -37,7 +38,7 @@ export async function watchFolder(
     rules: (file) => worker.use((peer) => peer.call('rules', file)),
   };
   signal.addEventListener('abort', () => void worker.close());
-  const folder = new GeneratedFolder(path, { parser, files, checkTls: settingChecks.checkTls, keptBase64 });
+  const folder = new GeneratedFolder(confinement, { parser, files, checkTls: settingChecks.checkTls, keptBase64 });
   const keepAndTake = async (settings: GeneratedSettings): Promise<void> => {
     const { base64 } = settings;
     if (base64 && base64 !== keptBase64 && !signal.aborted)

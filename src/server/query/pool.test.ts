@@ -103,6 +103,7 @@ function newPool(
   const log = new TestLog();
   const modules = loadTestModules();
   const pool = new QueryPool({
+    globals: { subqueryStepMs: 60_000, federatedLabels: () => assert.fail('nothing federates') },
     clusterReads,
     ruleReports: async () => ({ reports: [], warnings: [] }),
     workers,
@@ -114,7 +115,6 @@ function newPool(
       modules,
       logLevel: 'info',
       memory,
-      evaluationIntervalMs: 60_000,
     },
     ingester: deafPeer<IngesterHandlers>(),
     compactor: deafPeer<CompactorHandlers>(),

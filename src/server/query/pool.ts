@@ -37,6 +37,7 @@ import type { AnswerChunk, QueryCall, QueryHandlers, QueryListener, StepsCall, S
 import { quickMsMax, SlowRules } from './slow-rules.ts';
 import { transferSteps } from './steps-message.ts';
 import type { StorageStart } from '../role.ts';
+import type { NodeGlobals } from '../global-settings.ts';
 import type { TypedQuery, TypedResult } from './typed-query.ts';
 import { WatchedQueries, type WatchedQuery } from './watched-queries.ts';
 
@@ -73,6 +74,7 @@ export interface QueryPoolOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly start: StorageStart;
+  readonly globals: Pick<NodeGlobals, 'subqueryStepMs' | 'federatedLabels'>;
   readonly ingester: RpcPeer<IngesterHandlers>;
   readonly compactor: RpcPeer<CompactorHandlers>;
   readonly ruleReports: QueryListener['ruleReports'];
@@ -111,8 +113,6 @@ export class QueryPool {
   #neededMs = 0;
   #isClosed = false;
   respawnsCount = 0;
-  /** As in ApiCall. */
-  federatedLabels: readonly string[] = [];
   /** Parts of range queries that another worker has evaluated. */
   partsSharedCount = 0;
   /** Reads of other members that a worker was lent to. */
@@ -266,6 +266,8 @@ export class QueryPool {
 
   async #answer(query: WatchedQuery, whenCancelled: Promise<void>): Promise<HttpAnswer> {
     const { id, endpoint, request, parameterTexts, receivedMs, arrivedMs, progress } = query;
+    const { globals } = this.#options;
+    const federatedLabels = endpoint === 'federate' ? (await globals.federatedLabels()).pairs : undefined;
     const waiting = request.span?.begin('wait');
     const tenants = tenantsOf(request);
     const leave = await this.#gate.enter(whenCancelled, tenantsText(tenants));
@@ -278,7 +280,8 @@ export class QueryPool {
       labelName: request.parameters['name'] ?? '',
       startTimestampsHeader: request.header('x-prometheus-use-start-timestamps'),
       acceptHeader: request.header('accept'),
-      federatedLabels: endpoint === 'federate' ? this.federatedLabels : undefined,
+      federatedLabels,
+      subqueryStepMs: globals.subqueryStepMs,
       // Answers of remote read are compressed already.
       encoding: endpoint === 'remote_read' ? 'identity' : chooseEncoding(request.header('accept-encoding')),
       receivedMs,
@@ -355,6 +358,7 @@ export class QueryPool {
       queries,
       patienceMs: pace === 'quick' ? quickMsMax : undefined,
       queuedMs: 0,
+      subqueryStepMs: this.#options.globals.subqueryStepMs,
     };
     const usual = this.#leastBusy();
     if (!this.#ofRules(pace) && usual.activeCount > usual.rulesCounts[pace]) await this.#pausesSoon(usual);

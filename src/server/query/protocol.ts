@@ -25,6 +25,8 @@ export interface QueryCall {
   readonly startTimestampsHeader: string | undefined;
   readonly acceptHeader: string | undefined;
   readonly federatedLabels?: readonly string[] | undefined;
+  /** The step of subqueries that name none. It may change at any time, so it goes with the call to all threads and members. */
+  readonly subqueryStepMs: number;
   readonly encoding: ContentEncoding;
   readonly receivedMs: number;
   readonly queuedMs: number;
@@ -70,7 +72,7 @@ export interface StepsMessage {
   readonly seriesLoadedCount: number;
 }
 
-export interface TypedCall extends Pick<QueryCall, 'id' | 'tenants' | 'queuedMs'> {
+export interface TypedCall extends Pick<QueryCall, 'id' | 'tenants' | 'queuedMs' | 'subqueryStepMs'> {
   readonly queries: readonly TypedQuery[];
   /** A query that has computed for this long is given up. Undefined: none is. */
   readonly patienceMs: number | undefined;

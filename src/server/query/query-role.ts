@@ -115,7 +115,7 @@ class QueryRole {
   readonly #mayShare: boolean;
   readonly #reader: Reader;
   readonly #clock: Clock;
-  readonly #engine: PromqlEngine;
+  readonly #engineFor: (call: Pick<QueryCall, 'subqueryStepMs'>) => PromqlEngine;
   readonly #memory: QueryMemory;
   readonly #replicaLabels: ReplicaLabels;
   readonly #known = new KnownSelectors();
@@ -145,11 +145,11 @@ class QueryRole {
     const { cluster, replica } = role.channels;
     this.#mayShare = start.memory.queryWorkersMax > 1;
     const growthKernel = new HistogramsKernel(start.modules.histograms);
-    this.#engine = new PromqlEngine({ subqueryStepMs: start.evaluationIntervalMs, growthKernel });
+    this.#engineFor = ({ subqueryStepMs }) => new PromqlEngine({ subqueryStepMs, growthKernel });
     this.#reader = reader;
     this.#typedCalls = new TypedCalls({
       clock,
-      engine: this.#engine,
+      engine: this.#engineFor,
       rulesBytesMax: start.memory.rulesBytesMax,
       control: (call) =>
         this.#control({ ...call, allowance: 'all' }, undefined, clock.monotonicMs(), undefined, call.patienceMs),
@@ -331,7 +331,7 @@ class QueryRole {
   #context(session: Session, call: QueryCall): QueryContext {
     const { tenants } = call;
     return {
-      engine: this.#engine,
+      engine: this.#engineFor(call),
       parse,
       numbers,
       sampleText: this.#sampleText,

@@ -29,10 +29,10 @@ export type Session = ReadSession | ClusterSession;
 
 export interface TypedCallsHost {
   readonly clock: Clock;
-  readonly engine: PromqlEngine;
   readonly rulesBytesMax: number;
   /** The limits of one query, from now on. */
   control(call: TypedCall): SharedQueryControl;
+  engine(call: TypedCall): PromqlEngine;
   openSession(call: TypedCall): Session;
   view(session: Session, call: TypedCall): SeriesView;
 }
@@ -115,7 +115,7 @@ export class TypedCalls {
     if (until || metricsFromMs !== undefined) return undefined;
     if ((this.#apartUntilMs.get(keyOf(call, query)) ?? -Infinity) > this.#host.clock.monotonicMs()) return undefined;
     try {
-      return this.#host.engine.prepare(query, isRepeated ? this.#expressions.memo(text) : parseExpression(text));
+      return this.#host.engine(call).prepare(query, isRepeated ? this.#expressions.memo(text) : parseExpression(text));
     } catch (error) {
       return reportIfBug(error);
     }
@@ -187,7 +187,7 @@ export class TypedCalls {
     const control = this.#host.control(call);
     const session = this.#host.openSession(call);
     try {
-      const value = await this.#valueOf(query, this.#host.view(session, call), control);
+      const value = await this.#valueOf(call, query, this.#host.view(session, call), control);
       if (session instanceof ClusterSession && session.isOfMinority) {
         throw new TimbalaError('READ_INCOMPLETE', session.warnings().join('; '));
       }
@@ -212,10 +212,11 @@ export class TypedCalls {
     return this.#evaluateAlone(call, query, false);
   }
 
-  async #valueOf(query: TypedQuery, view: SeriesView, control: QueryControl): Promise<QueryValue> {
+  async #valueOf(call: TypedCall, query: TypedQuery, view: SeriesView, control: QueryControl): Promise<QueryValue> {
     const { text, timeMs, until, metricsFromMs } = query;
-    if (until) return (await this.#host.engine.rangeQuery({ text, startMs: timeMs, ...until }, view, control)).value;
-    if (metricsFromMs === undefined) return (await this.#host.engine.instantQuery(query, view, control)).value;
+    const engine = this.#host.engine(call);
+    if (until) return (await engine.rangeQuery({ text, startMs: timeMs, ...until }, view, control)).value;
+    if (metricsFromMs === undefined) return (await engine.instantQuery(query, view, control)).value;
     const request = { selectors: [parseSelector(text)], startMs: metricsFromMs, endMs: timeMs };
     const labels = (await view.labelValues(metricNameLabel, request, control)).map((name) =>
       Labels.of({ [metricNameLabel]: name }),

@@ -1,5 +1,6 @@
 // `scrape_configs`, `scrape_config_files`, their defaults in `global`, and what becomes of external labels.
 // Jobs count only with --scrape=on.
+import * as z from 'zod';
 import { flag, list } from '../../documents/yaml/index.ts';
 import type { Labels } from '../../model/index.ts';
 import { globalAt, parseGlobal } from '../../rules/settings/index.ts';
@@ -12,9 +13,13 @@ import {
 } from '../../scrape/settings/index.ts';
 import type { FileSection } from '../feature.ts';
 
+const intervalsShape = z.object(inheritedKeys).pick({ scrape_interval: true, scrape_timeout: true });
+
 export interface ScrapingSettings extends ScrapeSettings {
+  /** Clients also ask a node that does not scrape for these. Undefined if the file has no valid ones. */
+  readonly intervals: z.output<typeof intervalsShape> | undefined;
   readonly externalLabels: Labels['pairs'];
-  /** Whether scraped series get them. Otherwise they are added where Prometheus adds them: to alerts, and in /federate. */
+  /** Whether scraped series get them. Alerts and federated series always do. */
   readonly storesExternalLabels: boolean;
 }
 
@@ -27,6 +32,7 @@ export const scrapeSection: FileSection<ScrapingSettings> = {
     if (!isScraping) ignore(Object.keys(top));
     return {
       ...(isScraping ? scrapingAt(file, path, files) : { jobs: [], idle: [], unusable: [] }),
+      intervals: intervalsShape.safeParse(file.valueAt(['global'])).data,
       externalLabels: parseGlobal(globalAt(file, files.variable), path).externalLabels.pairs,
       storesExternalLabels: own('store_external_labels', timbala.store_external_labels) ?? true,
     };

@@ -13,7 +13,7 @@ import {
 } from '../../base/index.ts';
 import { type Members, struct, text } from '../../cluster/members/index.ts';
 import { type DocumentSet, globalName } from '../../documents/index.ts';
-import { defaultTenant, Labels, type Tenants } from '../../model/index.ts';
+import { defaultTenant, hasTenant, type Labels, type Tenants } from '../../model/index.ts';
 import { type Clock, type Log, waitAtMost, type Workers } from '../../ports/index.ts';
 import type { ScrapeJob } from '../../scrape/settings/index.ts';
 import type { WriteRejection } from '../../storage/index.ts';
@@ -162,6 +162,23 @@ export class ScrapeService implements NodeFeature<ScrapingSettings> {
     return this.#storesExternalLabels && this.#jobs.length > 0;
   }
 
+  get ownIntervals(): ScrapingSettings['intervals'] {
+    return this.#own?.intervals;
+  }
+
+  /** The jobs of this node that these tenants may know of. A job of the node's own file belongs to the tenants of its targets. */
+  async jobsOf(tenants: Tenants): Promise<{ readonly jobs: ScrapeJob[]; readonly rejectedNames: string[] }> {
+    const report = tenants === 'all' ? noReport : await this.#report({ kind: 'jobs', tenants, isOperator: false });
+    const { rows } = JSON.parse(report) as TargetReport;
+    const withTargets = new Set(rows.map(([, , json]) => (JSON.parse(json) as ShownJob).name));
+    const seesGenerated = hasTenant(tenants, defaultTenant);
+    const rejected = new Set(this.#generated?.rejected.flatMap(({ jobName }) => jobName ?? []));
+    const jobs = this.#jobs.filter(({ job_name: name, generatedIn }) =>
+      generatedIn ? seesGenerated && !rejected.has(name) : tenants === 'all' || withTargets.has(name),
+    );
+    return { jobs, rejectedNames: seesGenerated ? [...rejected.difference(new Set(namesOf(jobs)))] : [] };
+  }
+
   apply(settings: ScrapingSettings | undefined): void {
     this.#own = settings;
     this.#combine();
@@ -174,15 +191,13 @@ export class ScrapeService implements NodeFeature<ScrapingSettings> {
 
   /** The node's own file wins a clash. */
   #combine(): void {
-    const { log, queries, isOn } = this.#options;
-    const { jobs: own = [], unusable = [], externalLabels = [], storesExternalLabels = true } = this.#own ?? {};
-    const { jobs: generated = [], externalLabels: generatedLabels = [] } = this.#generated ?? {};
+    const { log, isOn } = this.#options;
+    const { jobs: own = [], unusable = [], storesExternalLabels = true } = this.#own ?? {};
+    const { jobs: generated = [] } = this.#generated ?? {};
     const taken = new Set(namesOf(own));
     const jobs = [...own, ...generated.filter(({ job_name: name }) => isOn && !taken.has(name))];
-    const unstored = [generatedLabels, storesExternalLabels ? [] : externalLabels];
     for (const reason of unusable) if (!this.#unusable.includes(reason)) log.error('job-file-unusable', { reason });
     [this.#unusable, this.#storesExternalLabels] = [unusable, storesExternalLabels];
-    queries.federatedLabels = Labels.of(unstored.flatMap((pairs) => new Labels(pairs).entries())).pairs;
     for (const name of new Set(namesOf(jobs)).symmetricDifference(new Set(namesOf(this.#jobs))))
       this.#changedMs.set(name, this.#options.clock.monotonicMs());
     this.#jobs = jobs;

@@ -6,6 +6,7 @@ import {
   prometheusVersion,
   type RuntimeInfo,
   type SettingsPage,
+  type ShownRetention,
   type StorageStatusPage,
 } from '../../api/index.ts';
 import type { RpcPeer } from '../../base/index.ts';
@@ -25,7 +26,6 @@ import type { NodeFeature, NodeView, OwnProblems } from '../feature.ts';
 import { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import { threadFamilies } from '../metrics/thread-metrics.ts';
-import { parseDurationMs } from '../options.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { CompactorReports } from '../storage/compactor-reports.ts';
 import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
@@ -138,12 +138,15 @@ export class NodeReporter {
     return this.#sources.ingester.call('status', undefined);
   }
 
-  async runtimeInfo(): Promise<RuntimeInfo> {
-    const { config, facts, startMs, clock, configuration, condition } = this.#sources;
-    const keptMs = (await this.storageStatus().catch(reportIfBug))?.retention.keptMs ?? config.retention.timeMs;
+  async retention(): Promise<ShownRetention> {
+    const { timeMs, sizeBytes } = this.#sources.config.retention;
+    const keptMs = (await this.storageStatus().catch(reportIfBug))?.retention.keptMs ?? timeMs;
     const { formatDuration } = await import('../../promql/numbers/index.ts');
-    const given = config.given.retention ?? '10y';
-    const sizes = given.split(',').filter((word) => parseDurationMs(word) === undefined);
+    return { time: formatDuration(keptMs), sizeBytes };
+  }
+
+  async runtimeInfo(): Promise<RuntimeInfo> {
+    const { facts, startMs, clock, configuration, condition } = this.#sources;
     return {
       startMs,
       nowMs: clock.nowMs(),
@@ -151,7 +154,7 @@ export class NodeReporter {
       hostName: facts.hostName,
       corruptionsCount: condition().replay?.damage.filter(({ kind }) => kind === 'corrupt').length ?? 0,
       threadsCount: facts.processorsCount,
-      retention: keptMs === config.retention.timeMs ? given : [formatDuration(keptMs), ...sizes].join(),
+      retention: await this.retention(),
       isConfigValid: configuration.inForce.mistake === '',
       configReadMs: configuration.readMs ?? startMs,
     };

@@ -3,7 +3,6 @@ import {
   absentRoutes,
   ApiError,
   buildInfoHandler,
-  configHandler,
   featuresHandler,
   flagsHandler,
   healthyHandler,
@@ -29,7 +28,11 @@ import type { NodeReporter } from './reporter.ts';
 export function statusRoutes(services: NodeServices): NodeRoute[] {
   const { config, facts, ports, reporter } = services;
   const { version, runtimeVersion } = facts;
-  const flags = optionFlags(config.given);
+  const flags = flagsHandler(optionFlags(config.given), () => reporter.retention());
+  const configuration = statusHandler(async (request) => {
+    const { shownConfig } = await import('./shown-config.ts');
+    return { yaml: await shownConfig(services, request) };
+  });
   // The node is still ready, because it answers queries.
   const limitation = () =>
     hasRoom(ports.disk) ? undefined : 'The disk is full: writes are refused until there is room.';
@@ -74,12 +77,13 @@ export function statusRoutes(services: NodeServices): NodeRoute[] {
       parameters: 'metric_name_pattern',
     }),
     route('read', 'GET /api/v1/status/runtimeinfo', 'The process', runtimeInfo),
-    route('read', 'GET /api/v1/status/flags', 'The flags', flagsHandler(flags)),
+    route('read', 'GET /api/v1/status/flags', 'The flags', flags),
     route(
       'read',
       'GET /api/v1/status/config',
-      'The flags as YAML; for operators, also the configuration file',
-      configHandler(flags, () => services.configuration.shown()),
+      'Intervals, external labels and jobs as YAML; for operators, the whole configuration',
+      configuration,
+      { tenancy: 'own' },
     ),
     route('read', 'GET /api/v1/status/storage', 'The disk of this node', storage),
     route('read', 'GET /api/v1/status/node', 'This node: versions, problems, memory, limits, flags', node),

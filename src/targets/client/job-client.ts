@@ -8,6 +8,7 @@ import {
   withFiles,
 } from '../../ports/index.ts';
 import { type ClientSettings, clientSettingsOf } from '../client-settings.ts';
+import type { Confinement } from '../confined-files.ts';
 import type { LogInSettings } from '../log-in.ts';
 import { SharedToken, type TokenPorts } from './oauth2.ts';
 import { redirectedUrl } from './written-host.ts';
@@ -15,8 +16,8 @@ import { redirectedUrl } from './written-host.ts';
 export interface ClientPorts extends Omit<TokenPorts, 'read'> {
   readonly client: HttpClient & StreamingClient;
   readonly files: OperatorFiles;
-  /** For the jobs of the Prometheus Operator (confined-files.ts). */
-  readonly isConfined?: boolean;
+  /** Only for the jobs of the Prometheus Operator. */
+  readonly confinement?: Confinement;
   /** A list of targets may have a quarter of this. */
   readonly memoryBytes: number;
 }
@@ -54,14 +55,12 @@ export class JobClient {
   readonly #ports: ClientPorts;
   #settings: (ClientSettings & { readonly readMs: number }) | undefined;
   readonly #token: SharedToken | undefined;
-  readonly #isLenient: boolean;
 
-  /** `path`: of the file that has the settings. `isLenient`: for targets, whose HTTP may be written by hand. */
-  constructor(given: LogInSettings, path: string, ports: ClientPorts, isLenient = false) {
+  /** `path`: of the file that has the settings. */
+  constructor(given: LogInSettings, path: string, ports: ClientPorts) {
     this.#given = given;
     this.#path = path;
     this.#ports = ports;
-    this.#isLenient = isLenient;
     const { oauth2 } = given;
     if (!oauth2) return;
     const { client_secret: inline, client_secret_file: file } = oauth2;
@@ -83,7 +82,7 @@ export class JobClient {
       ),
     );
     const { proxy } = settings;
-    return proxy && this.#ports.isConfined ? { ...settings, proxy: { ...proxy, isAnonymous: true } } : settings;
+    return proxy && this.#ports.confinement ? { ...settings, proxy: { ...proxy, isAnonymous: true } } : settings;
   }
 
   /** The listener gets only an answer with the status 200. Throws StatusError for any other. */
@@ -98,7 +97,7 @@ export class JobClient {
     let options = { tls, proxy, headers: { ...plain, ...own, ...token } };
     for (let url = first, count = 0; count <= redirectsMax; count++) {
       let location = '';
-      await client.get(url, { ...options, isLenient: this.#isLenient }, signal, {
+      await client.get(url, options, signal, {
         ...listener,
         onHead: (status, header) => {
           if (status === 200) return listener.onHead(status, header);

@@ -86,7 +86,7 @@ export class PolledSource implements TargetSource {
   /** `name`: for failures. */
   constructor(name: string, everyMs: number, poll: Poll, ports: SourcePorts) {
     this.#memory = ports.memory;
-    void this.#run(name, ports.isConfined ? Math.max(secondMs, everyMs) : everyMs, poll, ports);
+    void this.#run(name, ports.confinement ? Math.max(secondMs, everyMs) : everyMs, poll, ports);
   }
 
   stop(): void {

@@ -17,7 +17,6 @@ function Parsed({ loadedAt }: { readonly loadedAt: string }) {
   if (!value) return error ? <FailureNotice failure={error} /> : <p class="quiet-text">Loading …</p>;
   // The flags come first, and the page Status has those.
   const [yaml] = /^global:.*/ms.exec(value.data.yaml) ?? [];
-  if (!yaml) return <p>Only operators can see the configuration.</p>;
   return (
     <pre class="settings-file" role="group" aria-label="Parsed configuration" tabIndex={0}>
       {yaml}
@@ -46,7 +45,7 @@ export function Configuration({ file, refreshMs }: { readonly file: string | nul
           <p class="quiet-text">
             Loaded from <bdi>{file}</bdi> at{' '}
             <time dateTime={loadedAt}>{zonedTime(Date.parse(loadedAt), zone.value)}</time>. Secrets and comments are not
-            shown.
+            shown, and only operators see more than intervals and external labels.
           </p>
           <Parsed loadedAt={loadedAt} />
         </>

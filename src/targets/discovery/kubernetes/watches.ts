@@ -248,7 +248,7 @@ export class ObjectWatches {
   readonly #running = new Map<string, ObjectWatch>();
 
   join(order: WatchOrder, ports: SourcePorts, listener: () => void): ObjectWatch {
-    const key = keyOfSettings([order, ports.isConfined]);
+    const key = keyOfSettings([order, ports.confinement]);
     const watch = this.#running.get(key) ?? new ObjectWatch(order, ports);
     this.#running.set(key, watch);
     watch.listeners.add(listener);

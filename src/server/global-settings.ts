@@ -1,0 +1,70 @@
+// The section `global` as queries and clients see it. It has three sources, of which the earlier wins: the flags, the node's own settings,
+// and the Prometheus object of an Operator.
+import { minuteMs, secondMs } from '../base/index.ts';
+import { type DocumentSet, globalName } from '../documents/index.ts';
+import { Labels } from '../model/index.ts';
+import type { NodeConfig } from './config.ts';
+
+/** In milliseconds. As in Prometheus, 0 means that one is not set. */
+export type GlobalIntervals = Readonly<Record<'scrape_interval' | 'scrape_timeout' | 'evaluation_interval', number>>;
+
+interface GeneratedGlobals {
+  readonly intervals: GlobalIntervals;
+  readonly externalLabels: Labels['pairs'];
+}
+
+type Flags = Pick<NodeConfig, 'given' | 'evaluationIntervalMs' | 'replicaLabels'>;
+
+/** A node without global settings loads no parser. */
+const loadSettings = () => import('../rules/settings/index.ts');
+
+export class NodeGlobals {
+  readonly #flags: Flags;
+  readonly #documents: DocumentSet;
+  #generated: GeneratedGlobals | undefined;
+
+  constructor(flags: Flags, documents: DocumentSet) {
+    this.#flags = flags;
+    this.#documents = documents;
+  }
+
+  addGenerated(generated: GeneratedGlobals | undefined): void {
+    this.#generated = generated;
+  }
+
+  /** The step of subqueries that name none. The node's own file has no say in it (decision 0020). */
+  get subqueryStepMs(): number {
+    const { given, evaluationIntervalMs } = this.#flags;
+    if (given['evaluation-interval'] !== undefined) return evaluationIntervalMs;
+    return this.#generated?.intervals.evaluation_interval || evaluationIntervalMs;
+  }
+
+  async #stored() {
+    const text = this.#documents.get(globalName)?.text;
+    return text ? (await loadSettings()).parseGlobalKeys(text, globalName) : undefined;
+  }
+
+  /** The labels that alerts get. */
+  async externalLabels(): Promise<Labels> {
+    const generated = new Labels(this.#generated?.externalLabels ?? []);
+    return Labels.of([...generated.entries(), ...((await this.#stored())?.external_labels ?? [])]);
+  }
+
+  /** Any member answers for the whole cluster, so federated series get no replica label. */
+  async federatedLabels(): Promise<Labels> {
+    const labels = await this.externalLabels();
+    return labels.size === 0 ? labels : (await loadSettings()).storedLabelsOf(labels, this.#flags.replicaLabels);
+  }
+
+  /** Fills in the defaults. `ofFile`: the intervals of scrapes in the node's own file, which no document has. */
+  async intervals(ofFile: Partial<GlobalIntervals> | undefined): Promise<GlobalIntervals> {
+    const own = { ...ofFile, ...(await this.#stored()) };
+    const given = (key: keyof GlobalIntervals): number | undefined => own[key] || this.#generated?.intervals[key];
+    const scrapeMs = given('scrape_interval') || minuteMs;
+    return {
+      scrape_interval: scrapeMs,
+      scrape_timeout: Math.min(given('scrape_timeout') || 10 * secondMs, scrapeMs),
+      evaluation_interval: given('evaluation_interval') || minuteMs,
+    };
+  }
+}
