@@ -14,11 +14,12 @@ import { mib, secondMs } from '../base/index.ts';
 import { printYaml } from '../documents/yaml/index.ts';
 import { defaultTenant, hasTenant, Labels } from '../model/index.ts';
 import { sleep } from '../ports/index.ts';
-import { maskedLabels, maskedSettings, maskedUrl } from '../targets/index.ts';
+import { maskedLabels, maskedSettings } from '../targets/index.ts';
 import type { ScrapePool } from './pool.ts';
 import { seriesOfMetric } from './reading/series-labels.ts';
 import type { Scraper } from './scraper.ts';
 import type { LastScrape, RunContext, TargetRun } from './target-run.ts';
+import { shownUrlOf } from './target-url.ts';
 import { foundOf } from './target.ts';
 import type { ScrapeWatch } from './watch.ts';
 
@@ -117,7 +118,7 @@ function matchesFilters({ target, last }: TargetRun, words: readonly string[], h
   if (health && health !== healthOf(last)) return false;
   if (words.length === 0) return true;
   const labels = Object.entries(target.labels.toObject()).map((pair) => pair.join('='));
-  const text = searchable([target.job.name, maskedUrl(target.url.href), last?.failure, ...labels].join('\n'));
+  const text = searchable([target.job.name, shownUrlOf(target), last?.failure, ...labels].join('\n'));
   return words.every((word) => text.includes(word));
 }
 
@@ -141,7 +142,7 @@ async function aboutTarget(run: TargetRun, context: RunContext, question: Target
 
 function shownTarget({ target, last, slots }: TargetRun, { team }: RunContext): ShownTarget {
   const { job, tenant } = target;
-  const url = maskedUrl(target.url.href);
+  const url = shownUrlOf(target);
   return {
     discoveredLabels: maskedLabels(job.discoveredLabels(foundOf(target))),
     labels: target.labels.toObject(),

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels } from '../model/index.ts';
 import { redirectedUrl } from '../targets/client/written-host.ts';
-import { targetUrlOf } from './target-url.ts';
+import { shownUrlOf, targetUrlOf } from './target-url.ts';
 
 const urlOf = (address: string) =>
   targetUrlOf(
@@ -26,6 +26,11 @@ test('a host is taken as it is written', () => {
     assert.equal(redirectedUrl('other', url)?.href, `http://${host}/other`);
     assert.equal(redirectedUrl('//far/', url)?.href, 'http://far/');
   }
+});
+
+test('a port is shown if the address has one, also the default of its scheme', () => {
+  for (const address of ['a', 'a:80', 'a:443', 'a:8080', 'web.1:80', '[::80]', '[::1]:80'])
+    assert.equal(shownUrlOf(urlOf(address)), `http://${address}/m?a=<secret>`);
 });
 
 test('a host that could be read as another is a mistake, and no password is shown', () => {

@@ -46,6 +46,12 @@ export function targetUrlOf(labels: Labels, params: ScrapeJob['params']): Target
   return { url: withHostname(url, parsed ? written : address), address, mistake: mistake || '' };
 }
 
+/** The class URL omits the ports 80 and 443, which Prometheus shows if the address has them. */
+export function shownUrlOf({ url, address }: Pick<TargetUrl, 'url' | 'address'>): string {
+  const port = /:\d+$/.test(url.host) ? '' : (/:(?:80|443)$/.exec(address)?.[0] ?? '');
+  return maskedUrl(url.href).replace(/^\w+:\/\/[^/]*/, `$&${port}`);
+}
+
 function addPath(url: URL, labels: Labels, params: ScrapeJob['params']): void {
   url.pathname = labels.get('__metrics_path__').replaceAll(/[%\\]/g, encodeURIComponent);
   const parameters = new Map(params);

@@ -21,6 +21,7 @@ export interface ScrapeTarget {
   /** With the external labels: those of its `up`. */
   readonly storedLabels: Labels;
   readonly url: URL;
+  readonly address: string;
   /** Why it can't be scraped, and is always down. Empty if it can. */
   readonly mistake: string;
   readonly intervalMs: number;
@@ -143,6 +144,7 @@ export class PreparedJob {
       labels,
       storedLabels,
       url,
+      address,
       mistake,
       intervalMs,
       timeoutMs,
