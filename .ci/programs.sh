@@ -29,6 +29,16 @@ install_from_conda() {
   command -v "$1" >/dev/null
 }
 
+# Takes a program, and its package in PyPI.
+install_from_pypi() {
+  local directory=$cache/$1
+  export PATH=$PATH:$directory/bin
+  command -v "$1" >/dev/null 2>&1 && return
+  python3 -c 'import ensurepip' 2>/dev/null || install_from_debian python3-venv python3-venv
+  python3 -m venv --clear "$directory"
+  "$directory/bin/pip" install --quiet "$2"
+}
+
 # Takes a name for the cache, a version, the Go path of a project's programs, and the programs.
 compile_peer() {
   local directory=$cache/$1-$2 program
@@ -65,12 +75,13 @@ install_for_full() {
   install_from_debian prometheus-node-exporter prometheus-node-exporter
 
   # Buckets are tested with a real S3 server, and the chart with Helm and the API server of Kubernetes, which needs etcd.
-  # Discovery is tested with that server too, and with Consul.
+  # Discovery is tested with that server too, with Consul, and with moto in the place of EC2.
   install_from_conda weed seaweedfs
   install_from_conda helm kubernetes-helm
   install_from_conda kube-apiserver kubernetes-server
   install_from_conda etcd etcd
   install_from_conda consul consul
+  install_from_pypi moto_server 'moto[server]==5.2.1'
 
   # The comparisons want a Prometheus of today, which the distribution does not have.
   compile_peer prometheus "$prometheus_version" github.com/prometheus/prometheus/cmd prometheus promtool

@@ -13,6 +13,7 @@ import { benchCapacity, benchCores } from './capacity.ts';
 import { benchDay } from './day.ts';
 import { benchDiscovery } from './discovery.ts';
 import { benchFill } from './fill.ts';
+import { benchForward } from './forward.ts';
 import { benchGrowth } from './growth.ts';
 import { benchHistograms } from './histograms.ts';
 import { benchImport } from './import.ts';
@@ -41,7 +42,7 @@ import { benchWide } from './wide.ts';
 import { benchYears } from './years.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape|discovery|growth|long|years|storage|replay|all [options]
-       npm run bench -- cluster|wide|cluster-growth|fill|import|backup|merges|rewrites|cores|tenants [options]
+       npm run bench -- cluster|wide|cluster-growth|fill|forward|import|backup|merges|rewrites|cores|tenants [options]
        npm run bench -- day [--scenario=large] [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- restart [--node-option=OPTION]… [options]
@@ -113,7 +114,16 @@ const versionNames = versions.map(({ name }) => name);
 /** What `all` runs: the benchmarks of a single node that have targets. */
 const withTargets = ['ingest', 'query', 'busy', 'growth', 'storage', 'replay', 'merges'];
 
-const ofOneVersion = new Set(['chores', 'cluster-growth', 'cores', 'memory', 'merges', 'placement', 'tenants']);
+const ofOneVersion = new Set([
+  'chores',
+  'cluster-growth',
+  'cores',
+  'forward',
+  'memory',
+  'merges',
+  'placement',
+  'tenants',
+]);
 
 const withFurtherPeers = new Set(['ingest', 'query', 'storage']);
 
@@ -126,6 +136,7 @@ const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Ro
   busy: async (options) => (await benchBusyServer(options)).rows(),
   rules: async (options) => (await benchRules(options)).rows(),
   scrape: (options) => benchScrape(options, new RegExp(flags.scenario, 'i')),
+  forward: benchForward,
   discovery: (options) => benchDiscovery(options, new RegExp(flags.scenario, 'i')),
   histograms: async (options) => (await benchHistograms(options, new RegExp(flags.scenario, 'i'))).rows(),
   growth: async (options) => (await benchGrowth(options)).rows(),

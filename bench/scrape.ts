@@ -14,9 +14,9 @@ import type { Peer } from './peer.ts';
 import { progress, type Row } from './report.ts';
 import { type BenchOptions, Measurements, scaled, turns, withServer } from './run.ts';
 
-const intervalMs = 10 * secondMs;
+export const intervalMs = 10 * secondMs;
 /** Prometheus waits five seconds for its discovery. On two processors, three servers then need 30 s for a million new series each. */
-const warmUpMs = 4.6 * intervalMs;
+export const warmUpMs = 4.6 * intervalMs;
 const measuredCount = 3;
 const pushesCount = 1000;
 
@@ -31,15 +31,16 @@ const scenarios = [
   { name: 'a tenth, with relabeling', seriesCount: 100_000, steps: relabeling },
 ];
 
-const samplesIn = (answer: Buffer | undefined): number => String(answer).match(/^\w/gm)?.length ?? 0;
+export const samplesIn = (answer: Buffer | undefined): number => String(answer).match(/^\w/gm)?.length ?? 0;
 
-async function startScraping(
+export async function startScraping(
   t: Ending,
   { workDirectory }: BenchOptions,
   peer: Peer,
   answers: readonly Buffer[],
   targetsCount: number,
   steps: object[],
+  sections: object = {},
 ) {
   const packed = answers.map((answer) => gzipSync(answer));
   let requestsCount = 0;
@@ -57,7 +58,7 @@ async function startScraping(
     static_configs: groups,
     metric_relabel_configs: steps,
   };
-  const [directory, config] = [join(workDirectory, peer.name), JSON.stringify({ scrape_configs: [job] })];
+  const [directory, config] = [join(workDirectory, peer.name), JSON.stringify({ ...sections, scrape_configs: [job] })];
   removeDirectory(directory);
   writeFileSync(`${directory}.yml`, config);
   const extraArguments = peer.isOurs
@@ -126,11 +127,14 @@ async function measurePushes(server: ServerProcess, answers: readonly Buffer[]):
   return (1e6 * (server.cpuSeconds() - before)) / pushesCount / samplesIn(answers[0]);
 }
 
-export async function benchScrape(options: BenchOptions, names: RegExp): Promise<Row[]> {
-  const answers = await withEnding(async (t) => {
+export const exporterAnswers = (): Promise<Buffer[]> =>
+  withEnding(async (t) => {
     const ask = await startNodeExporter(t);
     return Array.fromAsync({ length: 8 }, async () => (await ask('text/plain')).body);
   });
+
+export async function benchScrape(options: BenchOptions, names: RegExp): Promise<Row[]> {
+  const answers = await exporterAnswers();
   const into = new Measurements();
   for (const scenario of scenarios.filter(({ name }) => names.test(name))) {
     for (let round = 1; round <= options.rounds; round++) {

@@ -90,6 +90,10 @@ const targets = [
   target('P1', /^P1 /, ['≤', 0.6, vm], ['≤', 0.7, prometheus]),
   target('P2', /^P2 a million/, ['≤', 0.5, prometheus]),
   target('P3', /^P3 /, ['≤', 1.1]),
+  target('O1', /^O1 added/, ['≤', 1, prometheus]),
+  target('O2', /^O2 bytes/, ['≤', 1.1, prometheus]),
+  target('O3', /^O3 added/, ['≤', 400]),
+  target('O4', /^O4 a backlog/, ['≥', 100_000]),
   target('B1', /^B1 /, ['≤', 0.333]),
   target('B2', /^B2 /, ['≤', 1.3]),
 ];

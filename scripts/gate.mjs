@@ -142,5 +142,6 @@ export const gateFiles = [
   'test/rules/node.long.test.ts',
   'test/rules/replace.long.test.ts',
   'test/rules/sync.long.test.ts',
+  'test/forward/node.long.test.ts',
   'test/scrape/double-scrapes.long.test.ts',
 ];

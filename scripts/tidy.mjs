@@ -23,6 +23,7 @@ const all = [
   'targets',
   'rules',
   'scrape',
+  'forward',
   'cluster',
   'backup',
   'distributed',
@@ -54,6 +55,7 @@ export const importTable = {
     modules: ['base', 'ports', 'model', 'wasm', 'wire', 'promql', 'documents', 'relabel', 'targets'],
     types: ['api'],
   },
+  forward: { modules: ['base', 'ports', 'model', 'wire', 'documents', 'relabel', 'targets'], types: [] },
   cluster: { modules: ['base', 'ports', 'model', 'wire', 'documents'], types: ['promql'] },
   backup: { modules: ['base', 'ports', 'model', 'storage'], types: ['wasm'] },
   distributed: { modules: ['base', 'ports', 'model', 'storage', 'promql'], types: ['cluster'] },
@@ -63,7 +65,21 @@ export const importTable = {
   node: { modules: ['base', 'ports'], types: [] },
   server: { modules: except('import', 'export', 'node', 'cli', 'server'), types: [] },
   cli: {
-    modules: ['base', 'model', 'wasm', 'promql', 'documents', 'rules', 'backup', 'import', 'export', 'node', 'server'],
+    modules: [
+      'base',
+      'model',
+      'wasm',
+      'promql',
+      'documents',
+      'limits',
+      'rules',
+      'forward',
+      'backup',
+      'import',
+      'export',
+      'node',
+      'server',
+    ],
     types: ['ports'],
     // A worker must not load the rest of the server.
     files: ['src/server/roles.ts'],
@@ -131,7 +147,7 @@ function* importProblems(file, module, text) {
   }
 }
 
-const featureFile = /^src\/server\/(scrape|rules|backups|bucket|limits|operator)\/(.*)/;
+const featureFile = /^src\/server\/(scrape|rules|backups|bucket|limits|operator|forward)\/(.*)/;
 const featureBlind = /^src\/server\/(?:status\/reporter\.ts|routes\.ts|config-files\/|cluster\/member\.ts)/;
 
 /** A feature joins the node through the two lists (src/server/feature.ts). Code that serves all features must know none of them. */

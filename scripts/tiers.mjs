@@ -46,7 +46,7 @@ export const fullStages = [['earlier-releases'], ['test:long', ...besideLongTest
 const foldersByPart = {
   storage: ['backup', 'backups', 'bucket', 'crash', 'engine', 'integrity', 'object-store', 'storage', 'wasm'],
   cluster: ['cluster', 'cost', 'interop', 'life', 'node', 'shortcuts', 'tenants', 'view'],
-  prometheus: ['day', 'differential', 'e2e', 'long-range', 'operator', 'promql', 'rules', 'scrape'],
+  prometheus: ['day', 'differential', 'e2e', 'forward', 'long-range', 'operator', 'promql', 'rules', 'scrape'],
 };
 
 /** The fourth part has all other files and commands, so a new one can't be forgotten. */

@@ -277,6 +277,10 @@ export class SimDisk implements Disk {
     return this.capacityBytes - usedBytes(this.#root);
   }
 
+  totalBytes(): number {
+    return this.capacityBytes;
+  }
+
   identity(): string {
     return this.identityText;
   }

@@ -63,6 +63,7 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
     'timbala backup verify --from=s3:',
   ],
   'test/e2e/small-team.long.test.ts': ['timbala --peers=', 'timbala cluster may-stop'],
+  'test/forward/node.long.test.ts': ['timbala forward'],
   'test/install/chart.ts': ['helm upgrade --install'],
   'test/install/deb.ts': [
     'dpkg --install',

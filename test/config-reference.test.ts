@@ -33,7 +33,7 @@ function settingsOf(yaml: string) {
   // The groups of the Operator have a default offset of their own.
   const { generatedOffsetMs: _, ...global } = parseGlobal(read.rules.global ?? '', 'global');
   const limits = parseLimits(read.limits ?? '', 'limits');
-  return { global, limits, jobs, alerting, backup, bucket, ignored };
+  return { global, limits, jobs, alerting, backup, bucket, ignored, forward: read.forward.entries };
 }
 
 type Path = readonly (string | number)[];
@@ -50,12 +50,18 @@ function* placesOf(keys: readonly FileKey[], above: Path = []): Generator<FileKe
 /** One for each row of the reference. */
 const places = [...new Map(Array.from(placesOf(fileKeys), (place) => [place.row, place])).values()];
 
+const entry = { name: 'a', url: 'http://localhost' };
+
 /** What sections need to be valid, by the end of their paths. */
 const needs: readonly (readonly [RegExp, object])[] = [
   [/^scrape_configs\.0$/, { job_name: 'a' }],
   [/relabel_configs\.0$/, { target_label: 'a' }],
   [/http_sd_configs\.0$/, { url: 'http://localhost' }],
   [/kubernetes_sd_configs\.0$/, { role: 'pod', api_server: 'localhost' }],
+  [/docker_sd_configs\.0$/, { host: 'tcp://localhost' }],
+  [/filters\.0$/, { name: 'a', values: ['a'] }],
+  [/^remote_write\.0$/, entry],
+  [/forward\.0$/, { name: entry.name }],
   [/selectors\.0$/, { role: 'pod' }],
   [/oauth2$/, { client_id: 'a', token_url: 'http://localhost' }],
   [/backup$/, { url: 'a', every: '6h' }],
@@ -66,6 +72,9 @@ const needs: readonly (readonly [RegExp, object])[] = [
 /** The smallest file that has the section of this key. Without `yaml`, it lacks the key. */
 function fileWith(path: Path, yaml?: string): string {
   const file = parseDocument('{}');
+  // An entry of remote_write counts only if it is named, and a name needs its entry.
+  if (path[0] === 'remote_write' && path.length > 1) file.set('timbala', { forward: [{ name: entry.name }] });
+  if (path[1] === 'forward') file.set('remote_write', [entry]);
   for (let length = 1; length < path.length; length++) {
     const at = path.slice(0, length);
     const [, needed = {}] = needs.find(([end]) => end.test(at.join('.'))) ?? [];
@@ -93,7 +102,7 @@ test('the reference has each key that a node reads, and no other', () => {
   const sections = fileKeys.map(({ name }) => name);
   const { ignored } = settingsOf(sections.map((name) => `${name}: null\n`).join(''));
   assert.deepEqual(
-    new Set(sections.filter((name) => !ignored.includes(name))),
+    new Set(sections.filter((name) => !ignored.includes(name) || name === 'remote_write')),
     new Set(['timbala', 'global', ...Object.keys(keysAt('top'))]),
   );
 });
@@ -163,7 +172,7 @@ test('both refuse a typing error in any key, and a file that lacks a required on
   for (const { name, path, isRequired, schema } of places) {
     const mistyped = fileWith([...path.slice(0, -1), `${name}x`], 'a');
     // A node checks neither the names in `global` nor those of the sections that it ignores.
-    if (path[0] === 'global' || stagesOf(schema)[0] instanceof z.ZodUnknown)
+    if (path[0] === 'global' || name === 'remote_write' || stagesOf(schema)[0] instanceof z.ZodUnknown)
       assert.equal(validate(parse(mistyped)), false);
     else assertBothRefuse(mistyped);
     if (isRequired) assertBothRefuse(fileWith(path));
@@ -182,7 +191,7 @@ test('both refuse values of a wrong form', () => {
     'relabel_configs: [{action: dorp}]',
     'static_configs: {targets: [a]}',
     'static_configs: [{targets: a}]',
-    'ec2_sd_configs: []',
+    'gce_sd_configs: []',
   ])
     assertBothRefuse(`scrape_configs: [{job_name: a, ${line}}]`);
   for (const line of [

@@ -72,6 +72,8 @@ test('every metric of a node is explained to operators', () => {
     'metrics/thread-metrics.ts',
     'rules/metrics.ts',
     'operator/service.ts',
+    'forward/metrics.ts',
+    'forward/service.ts',
     'limits/series-service.ts',
   ];
   const metrics = files.map((file) => readFileSync(join(repositoryRoot, 'src/server', file), 'utf8')).join('');

@@ -2,6 +2,7 @@
 // describe it.
 import * as z from 'zod';
 import { section } from '../../src/documents/yaml/index.ts';
+import { forwardShape, remoteWriteShape } from '../../src/forward/settings/index.ts';
 import { limitKeys, limitsSection } from '../../src/limits/parse.ts';
 import { relabelStep } from '../../src/relabel/index.ts';
 import { alertingSection } from '../../src/rules/settings/alerting.ts';
@@ -61,6 +62,10 @@ const tables: readonly (readonly [heading: string, keys: Keys])[] = [
   ['dns_sd_configs', keysOf(discoveries.dns_sd_configs)],
   ['kubernetes_sd_configs', keysOf(discoveries.kubernetes_sd_configs)],
   ['consul_sd_configs', keysOf(discoveries.consul_sd_configs)],
+  ['docker_sd_configs', keysOf(discoveries.docker_sd_configs)],
+  ['ec2_sd_configs', keysOf(discoveries.ec2_sd_configs)],
+  ['remote_write', remoteWriteShape.shape],
+  ['timbala.forward', keysOf(forwardShape)],
   ['alerting', alertingSection.shape],
   ['An Alertmanager', keysOf(alertingSection.shape.alertmanagers)],
   ['timbala.backup', keysOf(timbalaKeys['backup'] ?? z.never())],

@@ -103,6 +103,7 @@ const typeByCode: Readonly<Partial<Record<ErrorCode, ErrorType>>> = {
   CLUSTER_NOT_ACTIVE: 'execution',
   CLUSTER_NOT_LEAVING: 'execution',
   CLUSTER_TOO_SMALL: 'execution',
+  FORWARD_BACKLOG: 'execution',
   CLUSTER_ALIVE: 'execution',
   CLUSTER_REMOVE_SELF: 'bad_data',
   CLUSTER_UNKNOWN_NODE: 'not_found',

@@ -51,7 +51,7 @@ const actionHelps = {
     about:
       'Moves the data of the node at --http-addr to the other nodes, and takes it out of the cluster. Wait until\n' +
       'timbala cluster status shows it as left, and then stop it.',
-    options: { force: ['', 'proceeds even if fewer than three nodes would remain'] },
+    options: { force: ['', 'proceeds even if fewer than three nodes would remain, or samples wait to be forwarded'] },
   },
   recommission: {
     summary: 'cancels a decommission',

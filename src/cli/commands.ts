@@ -16,6 +16,7 @@ import { parseBucketCommand } from './bucket-arguments.ts';
 import { parseClusterCommand } from './cluster-arguments.ts';
 import type { Environment, HelpCommand } from './command-options.ts';
 import { parseExportCommand } from './export-arguments.ts';
+import { parseForwardCommand } from './forward-arguments.ts';
 import { parseImportCommand } from './import-arguments.ts';
 import { parseLostCommand } from './lost-arguments.ts';
 import { checkObjectOptions } from './object-options.ts';
@@ -112,6 +113,9 @@ export const commands = {
     const files = { writeText: writeTextFile, openDirectory: (path: string) => new NodeDisk(path) };
     await (await import('./export.ts')).runExportCommand(parsed, { ...ports, ...files, isTerminal });
   }),
+  forward: command('sends stored samples to a remote_write receiver', parseForwardCommand, async (parsed, ports) =>
+    (await import('./forward.ts')).runForwardCommand(parsed, ports),
+  ),
   backup: ofBackups('backup', 'backs up a running node or its whole cluster; lists, verifies and prunes backups'),
   restore: ofBackups('restore', 'adds the samples of a backup to a running node or cluster'),
   compare: ofBackups('compare', 'shows the days and series in which two clusters or backups differ'),

@@ -18,8 +18,8 @@ const retryAfterMs = 2 * secondMs;
 
 export interface ExportAsking {
   readonly clock: Clock;
-  /** If true, samples may be missing. Otherwise, missing samples are an error. */
-  readonly isPartial: boolean;
+  /** If true, samples may be missing. Otherwise, missing samples are an error. Undefined: the command has no such flag. */
+  readonly isPartial?: boolean;
   /** Reports why samples may be missing. May be called several times with the same text. */
   readonly warn: (warning: string) => void;
 }
@@ -44,7 +44,10 @@ export function exportNodeAt(node: AskedNode, { clock, isPartial, warn }: Export
         if (response.status < 500) throw refused(answerFailure(node, response.status, body, 'read'));
         const reason = errorIn(body);
         const isIncomplete = reason.startsWith('READ_INCOMPLETE');
-        failure = { reason, remedy: isIncomplete ? 'to export the available samples, add --partial' : undefined };
+        failure = {
+          reason,
+          remedy: isIncomplete && isPartial === false ? 'to export the available samples, add --partial' : undefined,
+        };
       } catch (cause) {
         if (cause instanceof TimbalaError) throw cause;
         failure = connectionFailure(cause);
@@ -57,7 +60,7 @@ export function exportNodeAt(node: AskedNode, { clock, isPartial, warn }: Export
     new TimbalaError('EXPORT_REFUSED', `${node.url}: ${failureText(node, failure)}`);
   return {
     ask: async (path, form) => {
-      form.set('partial_response', String(isPartial));
+      form.set('partial_response', String(isPartial ?? false));
       const { data, warnings = [] } = await ask(
         `${path}?${form.toString()}`,
         {},
@@ -71,7 +74,7 @@ export function exportNodeAt(node: AskedNode, { clock, isPartial, warn }: Export
     stream: async (body) => {
       const headers = { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' };
       const init = { method: 'POST', headers, body };
-      const answer = await ask(`read?partial_response=${isPartial}`, init, async (response) => response.body);
+      const answer = await ask(`read?partial_response=${isPartial ?? false}`, init, async (response) => response.body);
       hasGivenSamples = true;
       return present(answer, 'body of an answer');
     },

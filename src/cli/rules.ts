@@ -3,6 +3,7 @@ import { dirname, resolve } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { errorMessage, minuteMs, TimbalaError } from '../base/index.ts';
 import { type DocumentChange, groupOfName, limitsName } from '../documents/index.ts';
+import { parseLimits } from '../limits/index.ts';
 import { compileRegex, defaultTenant, Labels } from '../model/index.ts';
 import { findFiles, operatorFiles, readTextSync, settingChecks } from '../node/index.ts';
 import { changeOf, documentsOfFiles, groupsOfFile, parseRuleFile } from '../rules/index.ts';
@@ -92,8 +93,9 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
   });
   if (mistake) throw mistake;
   const { settings, notes } = file;
-  const [{ ruleFiles = [] }, scraping] = [settings.rules, settings.scraping];
-  if (scraping.unusable.length) throw new TimbalaError('CONFIG_FILE', scraping.unusable.join('\n'));
+  const [{ ruleFiles = [] }, { scraping, forward }] = [settings.rules, settings];
+  const unusable = [...scraping.unusable, ...forward.unusable];
+  if (unusable.length > 0) throw new TimbalaError('CONFIG_FILE', unusable.join('\n'));
   const jobs = isScraping ? `${count(scraping.jobs.length, 'job')}, ` : '';
   ports.print(`${path}: ${jobs}${count(ruleFiles.length, 'rule file')}\n`);
   const groups: PlacedGroup[] = [];
@@ -107,7 +109,16 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
       );
   }
   for (const note of notes) ports.print(`${note}\n`);
-  for (const warning of [...warnings, ...scraping.idle]) ports.tell(`A setting has no effect: ${warning}.\n`);
+  for (const warning of [...warnings, ...scraping.idle, ...forward.idle, ...(isScraping ? forward.ignored : [])])
+    ports.tell(`A setting has no effect: ${warning}.\n`);
+  for (const { name, tenant } of forward.entries) {
+    ports.print(`Scraped and recorded samples of the tenant ${tenant} are forwarded to ${name}.\n`);
+    const { drop, tenants } = parseLimits(settings.limits ?? '', path);
+    if (drop.length > 0 || tenants.get(tenant)?.drop.length)
+      ports.tell(
+        `The drop selectors of timbala.limits do not stop forwarding to ${name}; use write_relabel_configs for that.\n`,
+      );
+  }
   for (const hazard of labelHazards(groups, settings)) ports.tell(`External labels can break a rule: ${hazard}.\n`);
   const generated = await checkGenerated(settings, ports);
   const stepMs = givenStepMs(options) ?? (generated?.intervals.evaluation_interval || minuteMs);

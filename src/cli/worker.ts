@@ -2,6 +2,7 @@
 // with the error, and the thread that started it reacts to that.
 import { flushCompileCache } from 'node:module';
 import {
+  awsDefaults,
   collectGarbage,
   collectStartGarbage,
   createChannel,
@@ -35,6 +36,7 @@ const ports: ThreadPorts = {
   lowerThreadPriority,
   waitWhileZero,
   client: new NodeHttpClient(),
+  aws: awsDefaults,
   files: operatorFiles,
   hashes: new NodeHashes(),
   checkTls: settingChecks.checkTls,

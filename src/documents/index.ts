@@ -17,6 +17,7 @@ export {
   groupDocumentName,
   groupOfName,
   type GroupPlace,
+  isRuleState,
   limitsName,
   ruleSeriesNames,
   tenantOfName,

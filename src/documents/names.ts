@@ -49,3 +49,9 @@ export const ruleSeriesNames = {
   completionName: 'timbala_rule_evaluated',
   sinceName: 'timbala_alert_since',
 } as const;
+
+/** Whether a metric holds the state of rules, which means nothing outside this cluster. */
+export const isRuleState = (metric: string): boolean =>
+  metric === ruleSeriesNames.slotName ||
+  metric === ruleSeriesNames.completionName ||
+  metric === ruleSeriesNames.sinceName;

@@ -281,9 +281,17 @@ export class NodeDisk implements Disk {
   }
 
   freeBytes(): number {
+    return this.#bytesOf('bavail');
+  }
+
+  totalBytes(): number {
+    return this.#bytesOf('blocks');
+  }
+
+  #bytesOf(blocks: 'bavail' | 'blocks'): number {
     const stats = attempt('stat', '.', () => fs.statfsSync(this.#root));
     // `bsize` is the best size of a transfer, on virtiofs 256 blocks. Early versions of Node 24 have no `frsize`.
-    return stats.bavail * (stats.frsize || stats.bsize);
+    return stats[blocks] * (stats.frsize || stats.bsize);
   }
 
   identity(): string {

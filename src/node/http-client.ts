@@ -12,8 +12,6 @@ import { operatorFiles } from './operator-files.ts';
 import { explainedFailure } from './outgoing/failures.ts';
 import { readTlsFiles } from './outgoing/tls.ts';
 
-const bodyLengthMax = 64 * kib;
-
 /** Node's HTTP costs each thread that loads it over 2 MB, and most threads send nothing. */
 const loadRequests = () => import('./http-request.ts');
 
@@ -32,12 +30,12 @@ export class NodeHttpClient implements HttpClient, StreamingClient {
   async post(
     url: string,
     contentType: string,
-    body: string,
+    body: string | Uint8Array,
     timeoutMs: number,
     options: ClientOptions = {},
   ): Promise<HttpClientAnswer> {
     const [{ sendHttp }, { proxyFor }] = await Promise.all([loadRequests(), import('./outgoing/proxies.ts')]);
-    const { tlsFiles } = options;
+    const { tlsFiles, bodyLengthMax = 64 * kib } = options;
     const tls =
       tlsFiles && /^https:/i.test(url)
         ? await withFiles(operatorFiles, ({ readText }) => readTlsFiles(tlsFiles, 'HTTP_TLS', readText))
@@ -49,7 +47,7 @@ export class NodeHttpClient implements HttpClient, StreamingClient {
       const answer = await sendHttp(target, {
         method: 'POST',
         headers: { ...options.headers, 'content-type': contentType },
-        body: Buffer.from(body),
+        body: typeof body === 'string' ? Buffer.from(body) : body,
         signal: AbortSignal.timeout(timeoutMs),
         tls,
         proxy,

@@ -37,3 +37,4 @@ export { scratchDisk } from './scratch.ts';
 export { settingChecks } from './setting-checks.ts';
 export { operatorFiles, readTextSync } from './operator-files.ts';
 export { networkReason } from './outgoing/failures.ts';
+export { awsDefaults } from './aws-defaults.ts';

@@ -19,6 +19,19 @@ export function sleep(clock: Pick<Clock, 'setTimer'>, delayMs: number): Promise<
   return new Promise((resolve) => clock.setTimer(delayMs, resolve));
 }
 
+/** Resolves early if the signal is aborted. */
+export function sleepUnlessAborted(
+  clock: Pick<Clock, 'setTimer'>,
+  delayMs: number,
+  signal: AbortSignal,
+): Promise<void> {
+  if (signal.aborted) return Promise.resolve();
+  const aborted = Promise.withResolvers<void>();
+  const wake = (): void => aborted.resolve();
+  signal.addEventListener('abort', wake);
+  return waitAtMost(clock, delayMs, aborted.promise).finally(() => signal.removeEventListener('abort', wake));
+}
+
 /** Settles like `work`, or resolves with undefined if that takes longer than `patienceMs`. The work goes on. */
 export function waitAtMost<Result>(
   clock: Pick<Clock, 'setTimer'>,

@@ -71,6 +71,8 @@ export interface Disk {
   lock(path: string): DiskLock;
   /** Bytes that an ordinary user can still write. */
   freeBytes(): number;
+  /** The size of the file system. */
+  totalBytes(): number;
   /** Distinguishes this data directory from copies of it. The value stays the same until the directory is moved. */
   identity(): string;
   /** Changes if the data directory is replaced while files in it are open. It may also change at a reboot. */

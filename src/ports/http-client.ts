@@ -5,7 +5,7 @@ export interface HttpClientAnswer {
   readonly status: number;
   /** Names are in lower case. */
   readonly headers: Readonly<Record<string, string>>;
-  /** A long body is cut after some dozen kilobytes. */
+  /** A long body is cut at `bodyLengthMax`. */
   readonly body: string;
 }
 
@@ -48,6 +48,8 @@ export interface ClientOptions {
   readonly tlsFiles?: TlsFiles | undefined;
   /** Undefined: none. */
   readonly proxy?: ClientProxy | undefined;
+  /** Of the answer. By default some dozen kilobytes. */
+  readonly bodyLengthMax?: number;
 }
 
 /** Only SRV records have a port. */
@@ -65,7 +67,10 @@ export interface AnswerListener {
   onData(piece: Uint8Array): void;
 }
 
-export type StreamingOptions = Omit<ClientOptions, 'tlsFiles'>;
+export interface StreamingOptions extends Pick<ClientOptions, 'headers' | 'tls' | 'proxy'> {
+  /** A Unix socket, which takes the place of the URL's host and of a proxy. */
+  readonly socketPath?: string | undefined;
+}
 
 /** For scrapes and discoveries. Connections stay open for minutes, and responses may bend HTTP as far as Prometheus allows. */
 export interface StreamingClient {
@@ -78,7 +83,7 @@ export interface HttpClient {
   post(
     url: string,
     contentType: string,
-    body: string,
+    body: string | Uint8Array,
     timeoutMs: number,
     options?: ClientOptions,
   ): Promise<HttpClientAnswer>;

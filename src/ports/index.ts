@@ -1,5 +1,5 @@
 export type { AesGcm } from './cipher.ts';
-export { type Clock, onNextTick, sleep, type Timer, untilTickMs, waitAtMost } from './clock.ts';
+export { type Clock, onNextTick, sleep, sleepUnlessAborted, type Timer, untilTickMs, waitAtMost } from './clock.ts';
 export type { Disk, DiskEntry, DiskFile, DiskLock } from './disk.ts';
 export type { Hashes } from './hashes.ts';
 export type {
@@ -51,3 +51,4 @@ export { createInlineChannel } from './inline-channel.ts';
 export type { IdleSettings, SettingChecks } from './setting-checks.ts';
 export { StartGrace, startGraceMs } from './start-grace.ts';
 export { type FilesAtHand, type OperatorFiles, withFiles } from './operator-files.ts';
+export type { AccessKeys, AwsDefaults } from './aws.ts';

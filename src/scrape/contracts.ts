@@ -1,6 +1,7 @@
 // What scraping needs from its node. The simulator gives it the same.
 import type { Labels, Matcher } from '../model/index.ts';
 import type { Clock, Hashes, HttpClient, Log, OperatorFiles, Random, StreamingClient } from '../ports/index.ts';
+import type { SourcePorts } from '../targets/discovery/index.ts';
 
 export interface StoredSample {
   readonly labels: Labels;
@@ -47,7 +48,7 @@ export interface ScrapeMembers {
   tell(messages: ReadonlyMap<string, string>): void;
 }
 
-export interface ScrapePorts {
+export interface ScrapePorts extends Pick<SourcePorts, 'aws' | 'isShared'> {
   readonly clock: Clock;
   readonly log: Log;
   readonly random: Random;
@@ -62,6 +63,8 @@ export interface ScrapePorts {
   readonly memoryBytes: number;
   /** Of the heap: for what discoveries hold, and for targets. */
   readonly discoveryBytes: number;
+  /** Is offered each batch once, in order, whether storage takes it or not. It calls `pack` at once, or never. */
+  forward?(tenant: string, pack: () => Uint8Array[]): void;
   /** Retention must not take the present for later than this. Infinite if the targets agree with the clock. */
   limitPresent(timeMs: number): void;
 }

@@ -61,7 +61,7 @@ interface TenantQueue {
   timer?: Timer | undefined;
 }
 
-type Ports = Pick<ScrapePorts, 'clock' | 'log' | 'storage'>;
+type Ports = Pick<ScrapePorts, 'clock' | 'log' | 'storage' | 'forward'>;
 
 export class ScrapeOutbox {
   droppedCount = 0;
@@ -97,6 +97,7 @@ export class ScrapeOutbox {
     if (!batch) return;
     const { chunks, up } = batch;
     if (chunks.length === 0 && !up) return receipt.onStored?.([]);
+    this.#ports.forward?.(tenant, () => batch.packedCopies());
     const queue = this.#queues.get(tenant) ?? newQueue(tenant);
     this.#queues.set(tenant, queue);
     this.#makeRoom(queue);

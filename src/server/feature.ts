@@ -111,6 +111,8 @@ export interface OwnProblems {
   readonly storesExternalLabels?: boolean;
   /** Only for a reader of all tenants. */
   readonly jobs?: MemberJobs | undefined;
+  /** The entries of `timbala.forward`. Only for a reader of all tenants. */
+  readonly forwardNames?: readonly string[] | undefined;
   /** Of its HTTP API. */
   readonly hasAuthentication?: boolean | undefined;
 }

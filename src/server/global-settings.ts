@@ -21,6 +21,7 @@ const loadSettings = () => import('../rules/settings/index.ts');
 export class NodeGlobals {
   readonly #flags: Flags;
   readonly #documents: DocumentSet;
+  readonly #listeners: (() => void)[] = [];
   #generated: GeneratedGlobals | undefined;
 
   constructor(flags: Flags, documents: DocumentSet) {
@@ -30,6 +31,13 @@ export class NodeGlobals {
 
   addGenerated(generated: GeneratedGlobals | undefined): void {
     this.#generated = generated;
+    for (const listener of this.#listeners) listener();
+  }
+
+  /** It may also be called when nothing has changed. */
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
+    this.#documents.onChange(listener);
   }
 
   /** The step of subqueries that name none. The node's own file has no say in it (decision 0020). */

@@ -24,6 +24,7 @@ export type HeapRole =
   | 'otlp'
   | 'rules'
   | 'scrape'
+  | 'forward'
   | 'config'
   | 'operator'
   | 'passwords';
@@ -88,6 +89,9 @@ export interface MemoryPlan {
   readonly scrapeBytesMax: number;
   /** Discovered objects and targets. It is a part of the heap of the scrape worker. */
   readonly discoveryBytesMax: number;
+  /** Forwarding: the caches and rounds of its worker, and the batches that wait for that worker. */
+  readonly forwardBytesMax: number;
+  readonly forwardWaitingBytesMax: number;
   readonly heaps: Readonly<Record<HeapRole, HeapLimits>>;
 }
 
@@ -119,6 +123,8 @@ const shares = {
   pieceIndex: 0.03,
   pieceCache: 0.01,
   queries: 0.3,
+  forward: 0.05,
+  forwardWaiting: 0.005,
 };
 
 /** Above this, most other parts have their full size, and memory is there for series. */
@@ -298,6 +304,8 @@ export function planMemory(
     rulesBytesMax: rulesShareOfHeap * rules.maxOldGenerationSizeMb * mib,
     scrapeBytesMax,
     discoveryBytesMax: discoveryShareOfHeap * scrape.maxOldGenerationSizeMb * mib,
+    forwardBytesMax: part(shares.forward, 2 * gib),
+    forwardWaitingBytesMax: part(shares.forwardWaiting, 256 * mib),
     heaps: {
       ingester: heap(512, 6, decoderBytes),
       front: heap(128, 6, decoderBytes),
@@ -312,6 +320,7 @@ export function planMemory(
       otlp: heap(512, 16),
       rules,
       scrape,
+      forward: heap(4096, 6),
       config: heap(2048, 8),
       operator: heap(2048, 4),
       passwords: heap(128, 4),

@@ -1,6 +1,7 @@
 // What every worker role gets at its start: start data, channels, and the ports of its own thread.
 import type {
   AesGcm,
+  AwsDefaults,
   Channel,
   Clock,
   Disk,
@@ -27,6 +28,8 @@ export interface ThreadPorts {
   readonly files: OperatorFiles;
   readonly hashes: Hashes;
   readonly checkTls: SettingChecks['checkTls'];
+  /** Absent in tests, which must never ask a cloud. */
+  readonly aws?: AwsDefaults;
   /** Opens the disk of a data directory. */
   openDisk(directory: string): Disk;
   /** Lowers the priority of the calling thread: queries and compaction must not delay the WAL. */

@@ -30,7 +30,9 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
     none: [
       ...'/alertmanager-discovery /docs /docs/:a /docs/:a/:b /docs/:a/:b/:c'.split(' '),
       ...'/ /assets/:file /config /flags /graph /query /service-discovery /tsdb-status /version'.split(' '),
-      ...v1('features openapi.yaml status/buildinfo status/user status/walreplay notifications notifications/live'),
+      ...v1(
+        'features openapi.yaml status/buildinfo status/forwarding status/user status/walreplay notifications notifications/live',
+      ),
     ],
     node: [
       ...v1('status/cluster status/node status/storage status/tsdb/blocks'),

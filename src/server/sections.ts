@@ -3,6 +3,7 @@ import type * as z from 'zod';
 import { backupSection } from './backups/section.ts';
 import { bucketSection } from './bucket/section.ts';
 import type { FileSection } from './feature.ts';
+import { forwardSection } from './forward/section.ts';
 import { limitsSection } from './limits/section.ts';
 import { operatorSection } from './operator/section.ts';
 import { rulesSection } from './rules/section.ts';
@@ -11,6 +12,7 @@ import { scrapeSection } from './scrape/section.ts';
 const sections = {
   backup: backupSection,
   bucket: bucketSection,
+  forward: forwardSection,
   limits: limitsSection,
   operator: operatorSection,
   rules: rulesSection,

@@ -36,6 +36,7 @@ import { OtlpWorker } from './write/otlp-worker.ts';
 import { DocumentService } from './documents/document-service.ts';
 import { SettingSources } from './documents/setting-sources.ts';
 import type { NodeFeature } from './feature.ts';
+import { ForwardService } from './forward/index.ts';
 import { LimitsService, questionsTo } from './limits/index.ts';
 import { RuleService } from './rules/index.ts';
 import { ScrapeService } from './scrape/index.ts';
@@ -91,6 +92,7 @@ export class NodeServices {
   readonly globals: NodeGlobals;
   readonly rules: RuleService;
   readonly scraping: ScrapeService;
+  readonly forwarding: ForwardService;
   readonly writeReport: WriteReport;
   readonly limits: LimitsService;
   readonly tenantSwitch: TenantSwitch;
@@ -202,8 +204,26 @@ export class NodeServices {
       checkRules: (all) => this.rules.check(all),
       reviewLimits: (text) => this.limits.retention.review(text),
     });
-    const ofWriters = { ...ports, tenantSwitch, documents, members, queries: this.queries, queue: this.queue };
     const ofWorkers = { logLevel, replicaLabels, userAgent: `Timbala/${facts.version}` };
+    const forwarding = new ForwardService({
+      ...ports,
+      start: { ...ofWorkers, dataDirectory, memoryBytes: memory.forwardBytesMax },
+      waitingBytesMax: memory.forwardWaitingBytesMax,
+      globals: this.globals,
+      omittedLabels: config.cluster ? ['__replica__', ...replicaLabels] : [],
+      isScraping: config.isScraping,
+      aheadMs: () => this.scraping.aheadMs,
+    });
+    this.forwarding = forwarding;
+    const ofWriters = {
+      ...ports,
+      tenantSwitch,
+      documents,
+      members,
+      forwarding,
+      queries: this.queries,
+      queue: this.queue,
+    };
     this.rules = new RuleService({
       ...ofWriters,
       control: this.documents,
@@ -218,6 +238,7 @@ export class NodeServices {
       start: {
         ...ofWorkers,
         kernel: modules.scrape,
+        isShared: config.cluster !== undefined,
         memoryBytes: memory.scrapeBytesMax,
         discoveryBytes: memory.discoveryBytesMax,
       },
@@ -238,6 +259,7 @@ export class NodeServices {
       bucket: this.bucket,
       backup: this.backups,
       limits: this.limits,
+      forward: forwarding,
       scraping: this.scraping,
       rules: this.rules,
       operator: new OperatorService({
@@ -376,7 +398,9 @@ export class NodeServices {
     this.selfScrape.stop();
     this.configuration.close();
     this.documents.close();
-    await Promise.all(Object.values(this.features).map(async (feature) => feature.stop()));
+    const { forward, ...others } = this.features;
+    await Promise.all(Object.values(others).map(async (feature) => feature.stop()));
+    await forward.stop();
   }
 
   /** To be called when no further request can arrive. */

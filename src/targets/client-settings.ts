@@ -126,7 +126,7 @@ function proxyOf(given: Given, refuse: Refuse): ClientProxy | undefined {
 }
 
 /** The value may be a secret, so the error does not show it. */
-function checkHeader(key: string, name: string, value: string, refuse: Refuse): void {
+export function checkHeader(key: string, name: string, value: string, refuse: Refuse): void {
   if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name) || !/^[\t\x20-\x7e]*$/.test(value))
     refuse(key, `${name} has characters that are invalid in an HTTP header`);
 }

@@ -6,6 +6,7 @@ import {
   anyText,
   duration,
   durationOr,
+  filledText,
   flag,
   list,
   oneOf,
@@ -98,6 +99,39 @@ const dnsNames = section({
   refresh_interval: durationOr(30 * secondMs),
 }).refine(({ type, port }) => type === 'SRV' || (port > 0 && port < 65_536), 'this type needs a port');
 
+const filters = () =>
+  list(section({ name: filledText, values: z.array(anyText, 'expected a list').min(1, 'expected at least one') }));
+const portOr = (usual: number) => wholeNumber.refine((port) => port < 65_536, 'expected a port').default(usual);
+
+const docker = section({
+  host: anyText.refine(
+    (given) => /^(?:unix|tcp|https?):\/\/./.test(given) && URL.canParse(given),
+    'expected unix:///PATH, or a URL that begins with tcp://, http:// or https://',
+  ),
+  port: portOr(80),
+  filters: filters(),
+  host_networking_host: anyText.default('localhost'),
+  match_first_network: flag.default(true),
+  refresh_interval: durationOr(minuteMs),
+  ...logInKeys,
+});
+export type DockerSettings = z.output<typeof docker>;
+
+const ec2 = section({
+  region: anyText.regex(/^[\w-]*$/, 'expected a region such as eu-west-1').default(''),
+  endpoint: httpUrl.optional(),
+  access_key: optionalText,
+  secret_key: optionalText,
+  profile: optionalText,
+  role_arn: optionalText,
+  external_id: optionalText,
+  port: portOr(80),
+  filters: filters(),
+  refresh_interval: durationOr(minuteMs),
+  ...logInKeys,
+});
+export type Ec2Settings = z.output<typeof ec2>;
+
 /** Also the form of the files, and of the answers over HTTP. */
 export const targetGroups = list(section({ targets: list(anyText), labels: textMap }));
 
@@ -115,6 +149,8 @@ export const discoveries = {
   http_sd_configs: list(section({ url: httpUrl, refresh_interval: durationOr(minuteMs), ...logInKeys })),
   kubernetes_sd_configs: list(kubernetes),
   consul_sd_configs: list(consul),
+  docker_sd_configs: list(docker),
+  ec2_sd_configs: list(ec2),
 };
 
 export type DiscoveriesSettings = z.output<z.ZodObject<typeof discoveries>>;

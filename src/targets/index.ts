@@ -1,6 +1,13 @@
-export { clientKeys, type ClientSettings, clientSettingsOf } from './client-settings.ts';
-export { confinedFiles, type Confinement, generatedPath, type MaybeGenerated, portsFor } from './confined-files.ts';
+export { checkHeader, clientKeys, type ClientSettings, clientSettingsOf } from './client-settings.ts';
+export {
+  confinedFiles,
+  type Confinement,
+  generatedPath,
+  type MaybeGenerated,
+  portsFor,
+  refuseClosedDiscoveries,
+} from './confined-files.ts';
 export { discoveries, type DiscoveriesSettings, targetGroups } from './discovery-keys.ts';
 export { checkLogIns, type FilesAndChecks, type RefuseKeys } from './log-in-checks.ts';
-export { logInKeys, type LogInSettings } from './log-in.ts';
+export { httpUrl, logInKeys, type LogInSettings } from './log-in.ts';
 export { maskedLabels, maskedSettings, maskedUrl } from './secrets.ts';

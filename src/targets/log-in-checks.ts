@@ -1,4 +1,4 @@
-// Checks the authentication and the certificates of a job or an Alertmanager, and of its discoveries, when the file is read.
+// Checks the authentication and the certificates of a job, an Alertmanager or a receiver, and of its discoveries, when the file is read.
 import { beside, errorText, reportIfBug } from '../base/index.ts';
 import type { FilesAtHand, SettingChecks } from '../ports/index.ts';
 import { clientSettingsOf } from './client-settings.ts';
@@ -13,7 +13,7 @@ export type RefuseKeys = (keys: readonly string[], what: string) => never;
  * reload.
  */
 export function checkLogIns(
-  given: DiscoveriesSettings & Partial<LogInSettings>,
+  given: Partial<DiscoveriesSettings & LogInSettings>,
   path: string,
   around: FilesAndChecks,
   refuse: RefuseKeys,
@@ -32,7 +32,7 @@ export function checkLogIns(
   };
   check(given, refuse);
   for (const kind of Object.keys(discoveries) as (keyof DiscoveriesSettings)[])
-    for (const [index, each] of given[kind].entries())
+    for (const [index, each] of given[kind]?.entries() ?? [])
       check(each, (keys, what) => refuse([kind, `${index}`, ...keys], what));
 }
 

@@ -5,7 +5,7 @@ import type { Labels } from '../model/index.ts';
 const hiddenText = '<secret>';
 
 const secretKeys =
-  /^(?:password|credentials|bearer_token|token|key|client_secret|params|endpoint_params|http_headers|proxy_connect_header|__param_.*)$/s;
+  /^(?:password|credentials|(bearer_)?token|(access_|secret_)?key|client_secret|\w*params|\w*headers|proxy_connect_header|__param_.*)$/s;
 
 /** Other texts stay as they are. */
 export function maskedUrl(text: string): string {
@@ -36,7 +36,7 @@ export function maskedSettings(value: unknown, isSecret = false): unknown {
   const hides = (key: string, inner: unknown): boolean =>
     secretKeys.test(key) ||
     (key === 'replacement' && setsParameter && inner !== '$1') ||
-    (/^(?:proxy_url|server|api_server)$/.test(key) && String(inner).includes('@'));
+    (/^(?:proxy_url|server|api_server|host|endpoint)$/.test(key) && String(inner).includes('@'));
   return Object.fromEntries(
     Object.entries(value).map(([key, inner]) => [key, maskedSettings(inner, isSecret || hides(key, inner))]),
   );

@@ -37,6 +37,7 @@ export {
   peerVersions,
 } from './peer-opening.ts';
 export { decodePeerSamples, encodePeerSamples, type PeerSamplesBody } from './peer-samples.ts';
+export { packRequest, unpackRequest } from './packed-request.ts';
 export { encodeWriteRequest, type WriteSeries } from './remote-write-encoder.ts';
 export {
   decodeReadRequest,

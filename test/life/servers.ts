@@ -41,7 +41,10 @@ export class OtherServers {
         await sleep(processClock, latencyMs);
         if (url !== `http://${alertmanagerHost}/api/v2/alerts`) throw refused();
         const atMs = this.#clock.nowMs();
-        for (const { labels, endsAt } of JSON.parse(body) as { labels: ReceivedAlert['labels']; endsAt: string }[])
+        for (const { labels, endsAt } of JSON.parse(String(body)) as {
+          labels: ReceivedAlert['labels'];
+          endsAt: string;
+        }[])
           this.alerts.push({ atMs, labels, isFiring: Date.parse(endsAt) > atMs });
         return { status: 200, headers: {}, body: '' };
       },

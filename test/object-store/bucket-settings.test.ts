@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { type AccessKeys, accessKeySource } from '../../src/node/s3/access-keys.ts';
+import { accessKeySource } from '../../src/node/s3/access-keys.ts';
 import { type AwsVariables, bucketAddress } from '../../src/node/s3/bucket-address.ts';
-import type { ObjectPlace } from '../../src/ports/index.ts';
+import type { AccessKeys, ObjectPlace } from '../../src/ports/index.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 
 const directory = temporaryDirectory('keys');

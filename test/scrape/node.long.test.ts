@@ -71,7 +71,7 @@ test('without --scrape=on, jobs and their mistakes are ignored', async (t) => {
   const address = await serve(t, (_, response) => response.end(String(requestsCount++)));
   const [directory, config] = [
     scratchFolder(),
-    configOf([jobOf('a', address), jobOf('b', address, { ec2_sd_configs: [] })]),
+    configOf([jobOf('a', address), jobOf('b', address, { gce_sd_configs: [] })]),
   ];
   const node = await start(t, config, [], directory);
   await sleep(2500);
@@ -85,9 +85,9 @@ test('without --scrape=on, jobs and their mistakes are ignored', async (t) => {
   );
   assert.match(
     await run(`config check ${directory}/prometheus.yml --scrape=on`),
-    /line \d+: job b: ec2_sd_configs: .*not supported/,
+    /line \d+: job b: gce_sd_configs: .*not supported/,
   );
-  await assert.rejects(start(t, config), /job b: ec2_sd_configs/);
+  await assert.rejects(start(t, config), /job b: gce_sd_configs/);
 });
 
 test('hostile targets fail with a reason, within the memory of the node, and the others go on', async (t) => {

@@ -58,7 +58,8 @@ export async function eventually<Result>(check: () => Result | Promise<Result>):
   }
 }
 
-export async function startBoth(t: Ending, settings: object) {
+/** `ofNode`: sections that Prometheus would refuse. */
+export async function startBoth(t: Ending, settings: object, ofNode = {}) {
   const [folder, config] = [scratchFolder(), JSON.stringify(settings, undefined, 1)];
   const theirs = await startPrometheus({
     directory: join(folder, 'prometheus'),
@@ -67,7 +68,11 @@ export async function startBoth(t: Ending, settings: object) {
     extraArguments: ['--enable-feature=exemplar-storage', '--scrape.discovery-reload-interval=500ms'],
   });
   t.after(() => theirs.kill());
-  const ours = await startTimbala({ directory: join(folder, 'timbala'), config, extraArguments: ['--scrape=on'] });
+  const ours = await startTimbala({
+    directory: join(folder, 'timbala'),
+    config: JSON.stringify({ ...settings, ...ofNode }, undefined, 1),
+    extraArguments: ['--scrape=on'],
+  });
   t.after(() => ours.kill());
   return { ours: ours.url, theirs: theirs.url };
 }

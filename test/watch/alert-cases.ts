@@ -61,6 +61,21 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
     bad: { timbala_operator_config_valid: '0' },
     good: { timbala_operator_config_valid: '1' },
   },
+  TimbalaForwardingDelayed: {
+    labels: { instance, remote_name: 'a' },
+    bad: { 'timbala_forward_delay_seconds{remote_name="a"}': '300' },
+    good: { 'timbala_forward_delay_seconds{remote_name="a"}': '30', timbala_forward_up: '1' },
+  },
+  TimbalaForwardingRejected: {
+    labels: { instance, remote_name: 'a' },
+    bad: { 'timbala_forward_samples_total{remote_name="a",outcome="rejected"}': '0+1x60' },
+    good: { 'timbala_forward_samples_total{remote_name="a",outcome="filtered"}': '0+1x60' },
+  },
+  TimbalaForwardingGap: {
+    labels: { instance, remote_name: 'a' },
+    bad: { 'timbala_forward_recent_gaps{remote_name="a"}': '1' },
+    good: { 'timbala_forward_recent_gaps{remote_name="a"}': '0' },
+  },
   TimbalaConfigSectionEnded: {
     labels: { instance },
     bad: { timbala_config_sections_ended: '1' },

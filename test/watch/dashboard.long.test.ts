@@ -81,8 +81,10 @@ test('the healthy cluster has the highest tolerance, and evaluates its alerts: o
 
 test('every metric of the alerts exists', async () => {
   const exposed = await (await fetch(`${api.url}/metrics`)).text();
-  // This cluster has no bucket, Alertmanager or Prometheus Operator, and another member may have evaluated all rules.
-  const files = globSync(join(repositoryRoot, 'src/server/{bucket/metrics,rules/metrics,operator/service}.ts'));
+  // This cluster has no bucket, receiver, Alertmanager or Prometheus Operator, and another member may have evaluated all rules.
+  const files = globSync(
+    join(repositoryRoot, 'src/server/{bucket/metrics,rules/metrics,operator/service,forward/*}.ts'),
+  );
   const sources = files.map((file) => readFileSync(file, 'utf8')).join('');
   const unknown = [...alertMetrics].filter(
     (name) => !exposed.includes(`TYPE ${name} `) && !sources.includes(`'${name}'`),

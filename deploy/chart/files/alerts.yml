@@ -487,3 +487,30 @@ groups:
         annotations:
           summary: The configuration from the Prometheus Operator is missing or invalid on {{ $labels.instance }}.
           runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaoperatorconfiginvalid'
+
+      - alert: TimbalaForwardingDelayed
+        expr: max by (instance, remote_name) (timbala_forward_delay_seconds > 120 or timbala_forward_up == 0)
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} is behind in forwarding samples.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaforwardingdelayed'
+
+      - alert: TimbalaForwardingRejected
+        expr: max by (instance, remote_name) (increase(timbala_forward_samples_total{outcome=~"rejected|invalid|too_old"}[10m]) > 0)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Samples that {{ $labels.instance }} forwards to {{ $labels.remote_name }} are being rejected or discarded.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaforwardingrejected'
+
+      - alert: TimbalaForwardingGap
+        expr: max by (instance, remote_name) (timbala_forward_recent_gaps > 0)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} may have dropped samples that were meant for {{ $labels.remote_name }}.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaforwardinggap'

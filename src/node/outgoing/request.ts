@@ -17,6 +17,7 @@ export interface Route {
   /** Also for a proxy with HTTPS, as in Go programs. Only `servername` is for the server alone. */
   readonly tls?: Partial<ClientTls> | undefined;
   readonly proxy?: ChosenProxy | undefined;
+  readonly socketPath?: string | undefined;
   /** The connection stays open for the next scrape. */
   readonly isKept?: boolean | undefined;
 }
@@ -61,8 +62,9 @@ const keepingAgent = connecting(new Agent(keeping));
 const secureAgents = new Map<string, { readonly agent: Agent; readonly expiry: NodeJS.Timeout }>();
 
 /** The caller listens for `error`, and ends the request. A user and a password in the URL become the log-in. */
-export function startRequest(url: URL, head: RequestHead, { tls, proxy, isKept }: Route): ClientRequest {
+export function startRequest(url: URL, head: RequestHead, { tls, proxy, socketPath, isKept }: Route): ClientRequest {
   const target = urlToHttpOptions(url);
+  if (socketPath) return open(head, { ...target, socketPath, agent: new Agent() });
   // The zone of an IPv6 address means nothing to the server.
   if (url.hostname.includes('%')) head = { ...head, headers: { ...head.headers, host: url.host.replace(/%.*]/, ']') } };
   if (url.protocol === 'https:') {

@@ -13,7 +13,7 @@ export const streamedGet: StreamingClient['get'] = (url, options, signal, listen
     const sent = startRequest(
       url,
       { headers: options.headers, idleMs: hourMs, isLenient: true },
-      { tls: options.tls, proxy, isKept: true },
+      { tls: options.tls, proxy, socketPath: options.socketPath, isKept: true },
     );
     let received: IncomingMessage | undefined;
     const end = (error: unknown): void => {

@@ -1,16 +1,10 @@
 // The keys that sign requests to a bucket. No error shows a key, or a line of the file.
 import { errorText, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
-import type { ObjectPlace } from '../../ports/index.ts';
+import type { AccessKeys, ObjectPlace } from '../../ports/index.ts';
 import { operatorFiles } from '../operator-files.ts';
 import type { Route } from '../outgoing/request.ts';
 import type { AwsVariables } from './bucket-address.ts';
 import { exchange } from './exchange.ts';
-
-export interface AccessKeys {
-  readonly accessKeyId: string;
-  readonly secretAccessKey: string;
-  readonly sessionToken?: string;
-}
 
 export interface AccessKeySource {
   /** Where the keys come from, for messages. */
@@ -56,7 +50,12 @@ export async function accessKeySource(
   return { name: 'the environment', read: async () => keysOf(variables, 'the environment', remedy) };
 }
 
-async function providersOfAws(region: string, routeTo: (url: string) => Promise<Route>): Promise<AccessKeySource> {
+/** The credential chain of AWS. An empty `profile` is that of the environment. */
+export async function chainOfAws(
+  region: string,
+  routeTo: (url: string) => Promise<Route>,
+  profile = '',
+): Promise<() => Promise<AccessKeys>> {
   // It takes 20 MB of memory, and may ask the cloud's metadata address. It renews keys before they expire.
   const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
   // STS and single sign-on use this handler. The metadata addresses of machines and containers do not: a proxy would ask its own.
@@ -67,7 +66,11 @@ async function providersOfAws(region: string, routeTo: (url: string) => Promise<
     const { status: statusCode, ...answer } = await exchange(request, providerDeadlines, await routeTo(url));
     return { response: { statusCode, ...answer } };
   };
-  const provide = defaultProvider({ clientConfig: { region, requestHandler: { handle } } });
+  return defaultProvider({ ...(profile && { profile }), clientConfig: { region, requestHandler: { handle } } });
+}
+
+async function providersOfAws(region: string, routeTo: (url: string) => Promise<Route>): Promise<AccessKeySource> {
+  const provide = await chainOfAws(region, routeTo);
   const read = (): Promise<AccessKeys> =>
     provide().catch((error: unknown) => {
       throw new TimbalaError(
@@ -80,7 +83,7 @@ async function providersOfAws(region: string, routeTo: (url: string) => Promise<
 }
 
 /** Reads AWS's INI form, with names in capitals. Lines before the first section belong to every profile. */
-async function readProfile(path: string, profile: string): Promise<AwsVariables> {
+export async function readProfile(path: string, profile: string): Promise<AwsVariables> {
   const values = new Map<string, string | undefined>();
   let section = profile;
   for (const line of (await operatorFiles.readText(path, 'OBJECTS_INVALID')).split('\n')) {

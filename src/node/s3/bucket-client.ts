@@ -3,12 +3,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AwsV4Signer } from 'aws4fetch';
 import { minuteMs, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
-import { type ObjectPlace, withFiles } from '../../ports/index.ts';
+import { type AccessKeys, type ObjectPlace, withFiles } from '../../ports/index.ts';
 import { operatorFiles } from '../operator-files.ts';
 import { proxyFor, through } from '../outgoing/proxies.ts';
 import type { Route } from '../outgoing/request.ts';
 import { readTlsFiles } from '../outgoing/tls.ts';
-import { type AccessKeys, type AccessKeySource, accessKeySource } from './access-keys.ts';
+import { type AccessKeySource, accessKeySource } from './access-keys.ts';
 import { type AwsVariables, type BucketAddress, bucketAddress } from './bucket-address.ts';
 import { type BucketAnswer, type BucketRequest, exchange, type ExchangeDeadlines } from './exchange.ts';
 import { type BucketFailure, connectionFailure, listFailure, refusalOf, wrongAnswer } from './failures.ts';

@@ -45,7 +45,7 @@ function site(alerting: object, terms: { alertsMax?: number } = {}) {
       posts.push({
         url,
         headers: options?.headers,
-        labels: (JSON.parse(body) as { labels: unknown }[]).map(({ labels }) => labels),
+        labels: (JSON.parse(String(body)) as { labels: unknown }[]).map(({ labels }) => labels),
       });
       await new Promise<void>((resolve) => void world.schedule(1000, resolve));
       return { status: Number(new URL(url).port), headers: {}, body: '' };
@@ -239,7 +239,7 @@ test('each action of relabeling', async () => {
 
 test('a setting that would have no effect, or would break a request, is refused without showing secrets', () => {
   const wrong: [entry: object, expected: RegExp][] = [
-    [{ ec2_sd_configs: [] }, /ec2_sd_configs/],
+    [{ gce_sd_configs: [] }, /gce_sd_configs/],
     [
       { http_sd_configs: [{ url: 'http://a', bearer_token: 'secret\n' }] },
       /http_sd_configs.*invalid in an HTTP header/,

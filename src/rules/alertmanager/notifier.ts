@@ -4,14 +4,14 @@ import { reportIfBug } from '../../base/index.ts';
 import { defaultTenant } from '../../model/index.ts';
 import type { Hashes, Random } from '../../ports/index.ts';
 import type { ClientPorts } from '../../targets/client/index.ts';
-import { Discoveries, DiscoveryMemory, WorkPacer } from '../../targets/discovery/index.ts';
+import { Discoveries, DiscoveryMemory, type SourcePorts, WorkPacer } from '../../targets/discovery/index.ts';
 import type { AlertNotice, Delivery } from '../contracts.ts';
 import type { AlertingSettings } from '../settings/index.ts';
 import { AlertmanagerSet } from './alertmanager-set.ts';
 import type { AlertQueue, QueuePorts } from './queue.ts';
 
 /** `memoryBytes`: for discovery. */
-export interface NotifierPorts extends Omit<QueuePorts, 'client'>, ClientPorts {
+export interface NotifierPorts extends Omit<QueuePorts, 'client'>, ClientPorts, Pick<SourcePorts, 'aws'> {
   readonly hashes: Hashes;
   readonly random: Random;
 }

@@ -1,9 +1,7 @@
 // Samples of one target that are stored together: a scrape, or stale markers. They are held as chunks, each of which is a WriteRequest.
 // Every sample repeats the labels of its target, so the chunks are often ten times as large as the answer, and compress very well.
-import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
-import { discardUnlessPooled, kib } from '../../base/index.ts';
-
-const packOptions = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
+import { discardUnlessPooled } from '../../base/index.ts';
+import { packRequest, unpackRequest } from '../../wire/index.ts';
 
 /** Holds a WriteRequest in a buffer of its own. */
 export class SampleChunk {
@@ -22,12 +20,19 @@ export class SampleChunk {
   }
 
   get request(): Uint8Array {
-    const isPacked = this.sizeBytes < this.plainBytes;
-    return isPacked ? zstdDecompressSync(this.#bytes, { chunkSize: this.plainBytes + kib }) : this.#bytes;
+    return this.#isPacked ? unpackRequest(this.#bytes, this.plainBytes) : this.#bytes;
+  }
+
+  get #isPacked(): boolean {
+    return this.sizeBytes < this.plainBytes;
+  }
+
+  packedCopy(): Uint8Array {
+    return this.#isPacked ? new Uint8Array(this.#bytes) : packRequest(this.#bytes);
   }
 
   pack(): void {
-    if (this.sizeBytes === this.plainBytes) this.#bytes = packed(this.#bytes) ?? this.#bytes;
+    if (!this.#isPacked) this.#bytes = packed(this.#bytes) ?? this.#bytes;
   }
 
   discard(): void {
@@ -41,10 +46,10 @@ function copyOf(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** Undefined if it saves nothing. The result of zlib is part of a larger buffer. */
+/** Undefined if it saves nothing. */
 function packed(request: Uint8Array): Uint8Array | undefined {
-  const result = zstdCompressSync(request, packOptions);
-  return result.length < request.length ? copyOf(result) : undefined;
+  const result = packRequest(request);
+  return result.length < request.length ? result : undefined;
 }
 
 export class ScrapeBatch {
@@ -71,4 +76,14 @@ export class ScrapeBatch {
   readonly setUp = (request: Uint8Array): void => {
     this.up = new Uint8Array(request);
   };
+
+  /** For forwarding. `up` joins the last chunk, because alone it would cost nearly as much as one. */
+  packedCopies(): Uint8Array[] {
+    const [last, { up }] = [this.chunks.at(-1), this];
+    if (!up) return this.chunks.map((chunk) => chunk.packedCopy());
+    const joined = Buffer.concat(last ? [last.request, up] : [up]);
+    const copies = [...this.chunks.slice(0, -1).map((chunk) => chunk.packedCopy()), packRequest(joined)];
+    discardUnlessPooled(joined);
+    return copies;
+  }
 }

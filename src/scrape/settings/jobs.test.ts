@@ -7,8 +7,8 @@ const withJob = (...lines: string[]): string =>
 
 test('a mistake names the file, the line, the job and the remedy', () => {
   const mistakes = {
-    'docker_sd_configs: []':
-      /docker_sd_configs: this service discovery is not supported; .* file_sd_configs, .* http_sd_configs/,
+    'azure_sd_configs: []':
+      /azure_sd_configs: this service discovery is not supported; .* file_sd_configs, .* http_sd_configs/,
     'kubernetes_sd_configs: [{role: pod, kubeconfig_file: a}]': /kubeconfig_file: is not supported; set api_server/,
     'kubernetes_sd_configs: [{role: node, selectors: [{role: pod}]}]': /selectors: expected at most one/,
     'scrape_intervall: 5s': /is unknown; write scrape_interval/,

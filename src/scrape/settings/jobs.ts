@@ -64,7 +64,7 @@ export function scrapingAt(file: ConfigFile, path: string, around: FilesAndCheck
   const jobs = new Map<string, ScrapeJob>();
   const unusable: string[] = [];
   const tolerate: Tolerate = (error) => void unusable.push(errorText(error));
-  const idle = idleAmong(file, [['remote_write'], ['global', 'scrape_failure_log_file']]);
+  const idle = idleAmong(file, [['global', 'scrape_failure_log_file']]);
   for (const source of sources) {
     for (const index of Object.keys(source.file.valueAt(['scrape_configs']) || [])) {
       const at = ['scrape_configs', index];

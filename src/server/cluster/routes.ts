@@ -14,7 +14,11 @@ import { mayStopCheck } from './may-stop.ts';
 export function clusterRoutes(services: NodeServices): NodeRoute[] {
   const cluster: ClusterControl = {
     status: () => services.clusterStatus(),
-    decommission: async (isForced) => services.joinedMember().decommission(isForced),
+    async decommission(isForced) {
+      const member = services.joinedMember();
+      if (!isForced) await services.forwarding.demandNoBacklog();
+      await member.decommission(isForced);
+    },
     recommission: async () => services.joinedMember().recommission(),
     remove: async (target) => services.joinedMember().remove(target),
   };

@@ -27,12 +27,8 @@ const always: Advice = {
 };
 
 const turnOn = 'use --scrape=on to scrape these targets';
-/** A node that scrapes warns of `remote_write`, because the receiver then gets no samples. */
-const unlessScraping: Advice = {
-  scrape_configs: turnOn,
-  scrape_config_files: turnOn,
-  remote_write: 'Timbala does not forward samples, so keep a Prometheus or an agent for that',
-};
+const unlessScraping: Advice = { scrape_configs: turnOn, scrape_config_files: turnOn };
+const forwardAdvice = 'to send the samples that this node scrapes and records, name the entry in timbala.forward';
 
 export function notesOnIgnored(file: ConfigFile, isScraping: boolean): string[] {
   const notesAt = (at: readonly string[], advice: Advice[string]): string[] => {
@@ -43,7 +39,10 @@ export function notesOnIgnored(file: ConfigFile, isScraping: boolean): string[] 
     const keys = typeof value === 'object' ? Object.keys(value) : [];
     return keys.flatMap((key) => notesAt([...at, key], below.get(key) ?? 'Timbala has no such setting'));
   };
+  // A node that scrapes warns of each such entry instead, because its receiver gets no samples.
+  const notesRemoteWrite = !isScraping && !file.valueAt(['timbala', 'forward', '0']);
   return [
+    ...(notesRemoteWrite ? notesAt(['remote_write'], forwardAdvice) : []),
     ...notesAt(['global', 'query_log_file'], 'the Activity page shows running and slow queries'),
     ...Object.entries({ ...(!isScraping && unlessScraping), ...always }).flatMap(([name, advice]) =>
       notesAt([name], advice),

@@ -5,13 +5,15 @@ import type { ConfigFile } from '../../documents/yaml/index.ts';
 import { keysAt } from '../sections.ts';
 
 /** Those below `timbala`. */
-export const ownSections = Object.keys(keysAt('timbala'));
+const ownKeys = Object.keys(keysAt('timbala'));
+/** In another place, these refuse a file. The newer ones only cause a warning there, because release 0.5.0 accepted such a file. */
+export const ownSections = ownKeys.filter((name) => name !== 'forward' && name !== 'prometheus_operator_directories');
 
 const keysOf = (value: unknown): string[] => (typeof value === 'object' && value !== null ? Object.keys(value) : []);
 
 /** Keys of Prometheus that mean nothing here. */
 export const ignoredKeys = {
-  top: ['remote_write', 'remote_read', 'storage', 'otlp', 'tracing', 'runtime'],
+  top: ['remote_read', 'storage', 'otlp', 'tracing', 'runtime'],
   global: ['query_log_file'],
 };
 
@@ -25,7 +27,7 @@ export function unknownKeysIn(file: ConfigFile): TimbalaError[] {
   const adviceFor = (name: string, known: readonly string[]): string => {
     if (top.includes(name)) return 'it belongs at the top, so remove its indentation';
     if (global.includes(name)) return 'it belongs below global';
-    if (ownSections.includes(name)) return 'it belongs below timbala';
+    if (ownKeys.includes(name)) return 'it belongs below timbala';
     const near = nearName(name, known);
     return near
       ? `write ${near}`

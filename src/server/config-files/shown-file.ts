@@ -1,4 +1,5 @@
 // The settings of a file for GET /api/v1/status/config. They are written from its values, so comments and anchors are gone.
+import { entryNamesIn } from '../../forward/settings/index.ts';
 import { maskedSettings } from '../../targets/index.ts';
 import { keysAt } from '../sections.ts';
 import { type NodeFile, sourceOf } from './node-file.ts';
@@ -15,6 +16,14 @@ export function shownFile(file: NodeFile): ShownFile {
   );
   const sections = entriesOf(source.content).filter(([name]) => name !== 'global' && !ignored.includes(name));
   const names = [...ignored, ...unread.map(([key]) => `global.${key}`)];
-  const shown = { global: Object.fromEntries(read), ...Object.fromEntries(sections) };
+  const forwarded = file.settings.forward.entries.map(({ name }) => name);
+  const remoteWrite = entryNamesIn(source).map((name, index) =>
+    forwarded.includes(name) ? source.valueAt(['remote_write', `${index}`]) : { name },
+  );
+  const shown = {
+    global: Object.fromEntries(read),
+    ...Object.fromEntries(sections),
+    ...(forwarded.length > 0 && { remote_write: remoteWrite }),
+  };
   return { ...(maskedSettings(shown) as ShownFile), ...(names.length > 0 && { ignored: names }) };
 }

@@ -18,7 +18,7 @@ import { tenantLabel } from '../../model/index.ts';
 import { documentsOfFiles, type GroupDefaults, type RuleFileText } from '../../rules/index.ts';
 import { globalKeys } from '../../rules/settings/index.ts';
 import { defaultsAt, jobAt, type ScrapeJob } from '../../scrape/settings/index.ts';
-import { type Confinement, generatedPath } from '../../targets/index.ts';
+import { type Confinement, generatedPath, refuseClosedDiscoveries } from '../../targets/index.ts';
 import type { GlobalIntervals } from '../global-settings.ts';
 import { objectOfJob, reasonAbout, titleOf } from './objects.ts';
 import { placeholdersIn, withoutShards } from './placeholders.ts';
@@ -90,6 +90,7 @@ function jobOf(written: unknown, generatedIn: Confinement, global: Parameters<ty
     checkTls() {},
   };
   try {
+    refuseClosedDiscoveries(written);
     const file = ConfigFile.of(withoutShards(written), titleOf(objectOfJob(name)));
     const job = jobAt(file, generatedPath, [], global, anyFiles, () => undefined);
     const patterns = job.file_sd_configs.flatMap(({ files }) => files).map((named) => beside(generatedPath, named));

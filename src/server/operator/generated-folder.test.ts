@@ -42,7 +42,9 @@ test('an unchanged job stays the same object, in any layout, until its defaults 
 
 test('a bad job is named by its object, and the others stay', async () => {
   const cases = [
-    [{ ec2_sd_configs: [] }, /not supported/],
+    [{ gce_sd_configs: [] }, /not supported/],
+    [{ ec2_sd_configs: [{}] }, /not supported for the Operator/],
+    [{ docker_sd_configs: [{ host: 'unix:///none' }] }, /not supported for the Operator/],
     [{ relabel_configs: [{ regex: '(', action: 'keep' }] }, /missing closing/],
     [{ scrape_timeout: '1h' }, /longer than scrape_interval/],
     [{ metrics_path: 'x'.repeat(mib) }, /split it/],
@@ -55,6 +57,11 @@ test('a bad job is named by its object, and the others stay', async () => {
     assert.match(problems, /^PodMonitor shop\/b is left out: .*$/);
     assert.match(problems, reason);
   }
+});
+
+test('the Alertmanagers of the Operator are not discovered with the role of the node either', async () => {
+  const found = await open().read({ scrape_configs: [], alerting: { alertmanagers: [{ ec2_sd_configs: [{}] }] } });
+  assert.deepEqual([found.alertmanagers, /not supported for the Operator/.test(found.problems)], [[], true]);
 });
 
 test('odd YAML that one object can cause concerns only its job', async () => {

@@ -7,7 +7,7 @@ import { ConfigFile } from '../../documents/yaml/index.ts';
 import { type OperatorFiles, type SettingChecks, withFiles } from '../../ports/index.ts';
 import { alertingAt, type AlertmanagerSettings } from '../../rules/settings/index.ts';
 import type { ScrapeJob } from '../../scrape/settings/index.ts';
-import { confinedFiles, type Confinement, generatedPath } from '../../targets/index.ts';
+import { confinedFiles, type Confinement, generatedPath, refuseClosedDiscoveries } from '../../targets/index.ts';
 import type { GeneratedFile, GeneratedParser, ParsedJob } from './generated-file.ts';
 import {
   objectOfJob,
@@ -139,6 +139,7 @@ export class GeneratedFolder {
       const object = { kind: 'Prometheus', name: `spec.alerting.alertmanagers[${index}]` };
       const file = ConfigFile.of({ alerting: { ...alerting, alertmanagers: [entry] } }, titleOf(object));
       try {
+        refuseClosedDiscoveries(entry);
         const { relabeling, alertmanagers } = await withFiles(confinedFiles(files, this.#confinement), (atHand) =>
           alertingAt(file, generatedPath, { ...atHand, checkTls: this.#ports.checkTls }),
         );

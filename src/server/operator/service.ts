@@ -191,8 +191,8 @@ export class OperatorService implements NodeFeature<Confinement | undefined> {
     if (settings.hasRemoteWrite) {
       add(
         'warning',
-        'The Prometheus object has remoteWrite, which Timbala ignores: it sends no samples to other systems.',
-        'Remove remoteWrite from the object, or keep a Prometheus running for it.',
+        'The Prometheus object has remoteWrite, which Timbala ignores.',
+        "Move it to the node's own file, as docs/operating/forwarding.md describes.",
       );
       if (await this.#isDoubled(settings).catch(fallBackTo(false)))
         add(

@@ -4,6 +4,7 @@ import type { DocumentChange } from '../../documents/index.ts';
 import type { Tenants } from '../../model/index.ts';
 import type { AlertQueue, DocumentText, Duty, RuleFileText } from '../../rules/index.ts';
 import type { AlertingSettings } from '../../rules/settings/index.ts';
+import type { ForwardIntake } from '../forward/index.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import type { TypedQuery, TypedResult } from '../query/typed-query.ts';
 import type { StorageStart } from '../role.ts';
@@ -23,6 +24,7 @@ export interface RulesState {
   readonly generatedLabels: readonly string[];
   /** Whether this node scrapes, and gives the series its external labels. */
   readonly storesExternalLabels: boolean;
+  readonly forwardedTenants: readonly string[];
 }
 
 export interface AlertDelivery {
@@ -63,5 +65,6 @@ export type RulesListener = {
   }) => Promise<TypedResult[]>;
   /** Stores a body of remote write. Resolves to the reason if samples were refused. */
   readonly append: (argument: { readonly tenant: string; readonly body: Uint8Array }) => Promise<string | undefined>;
+  readonly forward: ForwardIntake['take'];
   readonly duty: (partition: number) => Duty | undefined;
 };

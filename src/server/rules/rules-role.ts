@@ -52,7 +52,7 @@ export async function startRulesRole({ ports, channel, start }: RoleContext): Pr
 
 class RulesRole {
   readonly #notifier: Notifier;
-  readonly #storageOf: (tenant: string) => RuleStorage;
+  readonly #backfillStorageOf: (tenant: string) => RuleStorage;
   readonly #manager: RuleManager;
   readonly #room: RuleRoom;
   readonly #log: ThreadPorts['log'];
@@ -61,10 +61,20 @@ class RulesRole {
   #unfitting = new Map<string, string>();
   readonly #replicaLabels: readonly string[];
   #storesExternalLabels = false;
+  #forwardedTenants: readonly string[] = [];
   /** Undefined until a report needs them. */
   #warnings: ReportTerms['warnings'];
   readonly #handlers: RulesHandlers = {
-    follow: ({ documents, addedNames, alerting, externalUrl, generatedLabels, storesExternalLabels }) => {
+    follow: ({
+      documents,
+      addedNames,
+      alerting,
+      externalUrl,
+      generatedLabels,
+      storesExternalLabels,
+      forwardedTenants,
+    }) => {
+      this.#forwardedTenants = forwardedTenants;
       [this.#storesExternalLabels, this.#warnings] = [storesExternalLabels, undefined];
       this.#notifier.configure(alerting);
       this.#manager.follow(this.#fitting(documents), externalUrl, new Set(addedNames), new Labels(generatedLabels));
@@ -91,7 +101,7 @@ class RulesRole {
       ),
     ],
     delivery: (tenants) => this.#delivery(tenants),
-    backfill: (order) => answerBackfill(order, this.#storageOf(order.tenant)),
+    backfill: (order) => answerBackfill(order, this.#backfillStorageOf(order.tenant)),
     removalsEnded: () => this.#manager.removalsEnded(),
     stop: () => {
       this.#manager.stop();
@@ -121,9 +131,9 @@ class RulesRole {
       perf: { now: () => clock.monotonicMs() },
       memoMethod: (partition) => main.call('duty', partition),
     });
-    this.#storageOf = (tenant) => new WorkerStorage(main, encoder, tenant);
+    this.#backfillStorageOf = (tenant) => new WorkerStorage(main, encoder, tenant);
     this.#manager = new RuleManager((tenant) => ({
-      storage: this.#storageOf(tenant),
+      storage: new WorkerStorage(main, encoder, tenant, () => this.#forwardedTenants.includes(tenant)),
       clock,
       log,
       room: this.#room,

@@ -17,6 +17,7 @@ import type { DocumentText, RuleFileText } from '../../rules/index.ts';
 import type { AlertingSettings } from '../../rules/settings/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
 import type { FeatureProblems, ListeningNode, NodeFeature, NodeView } from '../feature.ts';
+import type { ForwardIntake } from '../forward/index.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import { OnDemandWorker, type StartedWorker } from '../on-demand-worker.ts';
 import type { GeneratedSettings } from '../operator/index.ts';
@@ -43,6 +44,7 @@ export interface RuleServiceOptions {
   readonly storesExternalLabels: () => boolean;
   readonly queries: QueryPool;
   readonly queue: BodyQueue;
+  readonly forwarding: ForwardIntake;
   readonly tenantSwitch: TenantSwitch;
   readonly keptOf: (tenant: string) => BackfillOrder['kept'];
   readonly members: Members;
@@ -79,7 +81,7 @@ export class RuleService implements NodeFeature<RuleSettings> {
   #isClosed = false;
 
   constructor(options: RuleServiceOptions) {
-    const { clock, log, workers, start, documents, queries, queue, member } = options;
+    const { clock, log, workers, start, documents, queries, queue, member, forwarding } = options;
     this.#options = options;
     this.#knownNames = documents.isEmpty ? undefined : new Set(documents.present.map(({ name }) => name));
     const listener: RulesListener = {
@@ -89,6 +91,7 @@ export class RuleService implements NodeFeature<RuleSettings> {
         if (tenant !== defaultTenant) await options.tenantSwitch.turnOn();
         return queue.append(body, tenant);
       },
+      forward: (made) => forwarding.take(made),
       duty: (partition) => (member ? member().shares?.dutyOf(partition) : { rank: 0, areDead: [false] }),
     };
     const spawn = (): StartedWorker => ({ worker: workers.spawn('rules', start), listener });
@@ -105,6 +108,7 @@ export class RuleService implements NodeFeature<RuleSettings> {
     this.#checker = new RequestWorker({ name: 'worker that checks rules', clock, start: spawn });
     this.#backfiller = new RequestWorker({ name: 'worker of backfills', clock, start: spawn });
     documents.onChange(() => this.#follow());
+    forwarding.onTenants(() => this.#follow());
     options.members.answer(reportQuestion, async () => ({ report: Buffer.from(await this.#report(true)) }));
   }
 
@@ -175,6 +179,7 @@ export class RuleService implements NodeFeature<RuleSettings> {
       alerting: this.#alerting,
       generatedLabels: this.#generated?.externalLabels ?? [],
       storesExternalLabels: this.#options.storesExternalLabels(),
+      forwardedTenants: this.#options.forwarding.tenants,
     };
     this.#worker.peer().notify('follow', { documents, addedNames, externalUrl, ...file });
     if (hasWork) return void this.#worker.hold(this);

@@ -1,5 +1,6 @@
 // A tenant's storage as the rules worker reaches it: through the main thread's query workers and its queue of writes.
 import { type RpcPeer, TimbalaError } from '../../base/index.ts';
+import { isRuleState } from '../../documents/index.ts';
 import { defaultTenant, type Labels, tenantLabel } from '../../model/index.ts';
 import {
   notAVector,
@@ -9,6 +10,7 @@ import {
   type RuleStorage,
   type SampleSearch,
 } from '../../rules/index.ts';
+import { packRequest } from '../../wire/index.ts';
 import { storedSamplesQuery, type TypedQuery, type TypedResult, unpackSamples } from '../query/typed-query.ts';
 import type { BodyEncoder } from '../write/typed-append.ts';
 import type { RulesListener } from './protocol.ts';
@@ -17,11 +19,13 @@ export class WorkerStorage implements RuleStorage {
   readonly #main: RpcPeer<RulesListener>;
   readonly #encoder: BodyEncoder;
   readonly #tenant: string;
+  readonly #isForwarded: () => boolean;
 
-  constructor(main: RpcPeer<RulesListener>, encoder: BodyEncoder, tenant: string) {
+  constructor(main: RpcPeer<RulesListener>, encoder: BodyEncoder, tenant: string, isForwarded = () => false) {
     this.#main = main;
     this.#encoder = encoder;
     this.#tenant = tenant;
+    this.#isForwarded = isForwarded;
   }
 
   /** Each result is admitted as soon as it arrives, so that those without room do not pile up. */
@@ -65,7 +69,14 @@ export class WorkerStorage implements RuleStorage {
     return this.#tenant === defaultTenant ? labels : labels.with(tenantLabel, this.#tenant);
   }
 
+  #forward(samples: readonly RuleSample[]): void {
+    const results = samples.filter(({ labels }) => !isRuleState(labels.metricName));
+    const packed = this.#encoder.encode(results, packRequest);
+    if (packed.length > 0) this.#main.notify('forward', { tenant: this.#tenant, isOfRules: true, packed });
+  }
+
   async append(samples: readonly RuleSample[]): Promise<string | undefined> {
+    if (this.#isForwarded()) this.#forward(samples);
     let refusal: string | undefined;
     for (const body of this.#encoder.encode(samples))
       refusal = (await this.#main.call('append', { tenant: this.#tenant, body })) ?? refusal;

@@ -2,6 +2,7 @@
 import type { Problem, TargetQuestion } from '../../api/index.ts';
 import type { ClusterView } from '../../scrape/index.ts';
 import type { ScrapeJob } from '../../scrape/settings/index.ts';
+import type { ForwardIntake } from '../forward/index.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import type { TypedQuery, TypedResult } from '../query/typed-query.ts';
 import type { StorageStart } from '../role.ts';
@@ -10,6 +11,8 @@ export interface ScrapeStart extends Pick<StorageStart, 'logLevel'> {
   readonly kernel: WebAssembly.Module;
   readonly memoryBytes: number;
   readonly discoveryBytes: number;
+  /** True in a cluster. */
+  readonly isShared: boolean;
   readonly userAgent: string;
   readonly replicaLabels: readonly string[];
 }
@@ -23,6 +26,7 @@ export type ScrapeHandlers = {
   readonly follow: (state: {
     readonly jobs: readonly (ScrapeJob | string)[];
     readonly global: string;
+    readonly forwardedTenants: readonly string[];
   }) => Promise<void>;
   readonly hear: (message: { readonly from: string; readonly notes: string }) => void;
   /** A TargetReport as JSON. */
@@ -42,6 +46,7 @@ export type ScrapeListener = {
     readonly upsCount: number;
   }) => Promise<string[]>;
   readonly query: (argument: { readonly tenant: string; readonly query: TypedQuery }) => Promise<TypedResult>;
+  readonly forward: ForwardIntake['take'];
   readonly view: (knownHash: string) => ClusterView;
   readonly tell: (messages: ReadonlyMap<string, string>) => void;
   readonly limitPresent: (timeMs: number) => void;

@@ -14,8 +14,10 @@ export async function startScrapeRole({ ports, channel, start }: RoleContext): P
   const { replicaLabels, ...given } = start as ScrapeStart;
   let externalLabels = Labels.empty;
   let known = new Map<string, ScrapeJob>();
+  let forwarded: readonly string[] = [];
   const handlers: ScrapeHandlers = {
-    follow({ jobs, global }) {
+    follow({ jobs, global, forwardedTenants }) {
+      forwarded = forwardedTenants;
       try {
         externalLabels = storedLabelsOf(parseGlobal(global, globalName).externalLabels, replicaLabels);
       } catch (error) {
@@ -46,6 +48,9 @@ export async function startScrapeRole({ ports, channel, start }: RoleContext): P
       read: (tenant, ...what) => readInPages((query) => main.call('query', { tenant, query }), ...what),
     },
     members: { view: (knownHash) => main.call('view', knownHash), tell: (messages) => main.notify('tell', messages) },
+    forward(tenant, pack) {
+      if (forwarded.includes(tenant)) main.notify('forward', { tenant, isOfRules: false, packed: pack() });
+    },
     limitPresent: (timeMs) => main.notify('limitPresent', timeMs),
   });
 }

@@ -25,6 +25,7 @@ test('a worker that keeps dying is a problem, until it has lived for ten minutes
     workers: { spawn },
     documents,
     queries: {},
+    forwarding: { onTenants() {} },
     members: new Members(),
     limitPresent() {},
   };

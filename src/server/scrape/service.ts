@@ -19,6 +19,7 @@ import type { ScrapeJob } from '../../scrape/settings/index.ts';
 import type { WriteRejection } from '../../storage/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
 import type { FeatureProblems, ListeningNode, MemberJobs, NodeFeature, NodeView } from '../feature.ts';
+import type { ForwardIntake } from '../forward/index.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import { OnDemandWorker } from '../on-demand-worker.ts';
 import type { GeneratedSettings } from '../operator/index.ts';
@@ -40,6 +41,7 @@ export interface ScrapeServiceOptions {
   readonly documents: DocumentSet;
   readonly queries: QueryPool;
   readonly queue: BodyQueue;
+  readonly forwarding: ForwardIntake;
   readonly tenantSwitch: TenantSwitch;
   /** Undefined on a single node, and until the cluster has been found. */
   shares(): ClusterMember['shares'];
@@ -79,6 +81,8 @@ const rolloutMs = 20 * secondMs;
 const namesOf = (jobs: readonly ScrapeJob[]): string[] => jobs.map(({ job_name: name }) => name);
 
 export class ScrapeService implements NodeFeature<ScrapingSettings> {
+  /** How far this node's clock is ahead of the one by which it scrapes. */
+  aheadMs = 0;
   readonly #options: ScrapeServiceOptions;
   readonly #worker: OnDemandWorker<ScrapeHandlers>;
   #peer: RpcPeer<ScrapeHandlers> | undefined;
@@ -100,13 +104,20 @@ export class ScrapeService implements NodeFeature<ScrapingSettings> {
   #followed: Promise<unknown> = Promise.resolve();
 
   constructor(options: ScrapeServiceOptions) {
-    const { clock, log, workers, start, documents, queries, shares, members, limitPresent } = options;
+    const { clock, log, workers, start, documents, queries, shares, members, forwarding, limitPresent } = options;
     this.#options = options;
     const listener: ScrapeListener = {
       append: ({ tenant, body, upsCount }) => this.#append(tenant, body, upsCount),
       query: async ({ tenant, query }) => present((await queries.evaluate([query], tenant))[0], 'a result'),
-      view: (knownHash) =>
-        shares()?.view(knownHash) ?? { topology: knownHash === alone.hash ? undefined : alone, aheadMs: 0 },
+      forward: (made) => forwarding.take(made),
+      view: (knownHash) => {
+        const view = shares()?.view(knownHash) ?? {
+          topology: knownHash === alone.hash ? undefined : alone,
+          aheadMs: 0,
+        };
+        this.aheadMs = view.aheadMs ?? this.aheadMs;
+        return view;
+      },
       tell(messages) {
         for (const [to, notes] of messages)
           void members.gather(notesQuestion, { json: notes }, ({ name }) => name === to);
@@ -125,6 +136,7 @@ export class ScrapeService implements NodeFeature<ScrapingSettings> {
       },
     });
     documents.onChange(() => this.#follow());
+    forwarding.onTenants(() => this.#follow());
     members.answer(targetsQuestion, async (asked) => ({
       json: await this.#report(JSON.parse(asked.json) as TargetQuestion),
     }));
@@ -212,8 +224,9 @@ export class ScrapeService implements NodeFeature<ScrapingSettings> {
     if (this.#jobs.length === 0) this.#options.limitPresent(Infinity);
     else this.#peer ??= this.#worker.peer();
     const global = (this.#storesExternalLabels && this.#options.documents.get(globalName)?.text) || '';
+    const forwardedTenants = this.#options.forwarding.tenants;
     // It fails only if the worker dies.
-    if (this.#peer) this.#followed = this.#peer.call('follow', { jobs, global }).catch(reportIfBug);
+    if (this.#peer) this.#followed = this.#peer.call('follow', { jobs, global, forwardedTenants }).catch(reportIfBug);
   }
 
   async #report(question: TargetQuestion): Promise<string> {

@@ -133,6 +133,16 @@ function externalLabelProblems(members: readonly MemberProblems[]): ListedProble
   ];
 }
 
+function forwardingProblems(members: readonly MemberProblems[]): ListedProblem[] {
+  const names = new Set(members.flatMap(([, told]) => told?.forwardNames ?? []));
+  return [...names].flatMap((name): ListedProblem[] => {
+    const nodes = members.flatMap(([node, told]) => (told && !told.forwardNames?.includes(name) ? node : [])).sort();
+    const what = `The node does not forward to ${name}, unlike other members. So that receiver lacks what this node scrapes or records.`;
+    const remedy = 'Give all members the same entries in timbala.forward.';
+    return nodes.length > 0 ? [{ level: 'warning', what, remedy, nodes }] : [];
+  });
+}
+
 function authenticationProblems(members: readonly MemberProblems[]): ListedProblem[] {
   const nodes = members.flatMap(([node, told]) => (told?.hasAuthentication === false ? node : [])).sort();
   if (nodes.length === 0 || !members.some(([, told]) => told?.hasAuthentication)) return [];
@@ -172,6 +182,7 @@ export function problemsPage(
     ...listed.values(),
     ...authenticationProblems(members),
     ...externalLabelProblems(members),
+    ...forwardingProblems(members),
   ];
   return { problems: bySeverity(all), earlierNodes };
 }

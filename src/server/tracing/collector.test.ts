@@ -17,7 +17,7 @@ async function sendTo(answers: readonly (Partial<HttpClientAnswer> | Error)[], t
     lookUp: async () => [],
     async post(_url, _type, body) {
       const answer = answers[attempts.length];
-      attempts.push({ atMs: clock.nowMs(), body });
+      attempts.push({ atMs: clock.nowMs(), body: String(body) });
       if (answer instanceof Error) throw answer;
       return { status: 200, headers: {}, body: '', ...answer };
     },

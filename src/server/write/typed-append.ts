@@ -12,7 +12,7 @@ export class BodyEncoder {
   readonly #builder = new WriteRequestBuilder();
   readonly #value = new Float64Array(1);
 
-  encode(samples: readonly RuleSample[]): Uint8Array[] {
+  encode(samples: readonly RuleSample[], wrap: (request: Uint8Array) => Uint8Array = wrapSnappy): Uint8Array[] {
     const builder = this.#builder;
     const bodies: Uint8Array[] = [];
     for (const { labels, timeMs, value, histogram, isStale } of samples) {
@@ -23,9 +23,9 @@ export class BodyEncoder {
         const stored = { ...counts, hasFloatCounts: true, isGauge: hint === 'gauge', isReset: hint === 'reset' };
         builder.addSeries(fields, [], this.#value, 0, 0, [encodeHistogramMessage(stored, timeMs)]);
       } else builder.addSeries(fields, [timeMs], isStale ? staleMarker : this.#value);
-      if (builder.sizeBytes >= bodyBytes) bodies.push(wrapSnappy(builder.take()));
+      if (builder.sizeBytes >= bodyBytes) bodies.push(wrap(builder.take()));
     }
-    if (builder.sizeBytes > 0) bodies.push(wrapSnappy(builder.take()));
+    if (builder.sizeBytes > 0) bodies.push(wrap(builder.take()));
     return bodies;
   }
 }

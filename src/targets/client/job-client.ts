@@ -1,5 +1,16 @@
-// The requests of a job or of a discovery: log-in, certificates, proxy and redirects. No error has a secret, or a parameter of the URL.
-import { beside, errorText, mib, minuteMs, secondMs, utf8Text } from '../../base/index.ts';
+// The requests of a job, a discovery or forwarding: log-in, certificates, proxy and redirects. No error has a secret, or a parameter of
+// the URL.
+import {
+  beside,
+  errorFields,
+  errorText,
+  hasCode,
+  mib,
+  minuteMs,
+  secondMs,
+  TimbalaError,
+  utf8Text,
+} from '../../base/index.ts';
 import {
   type AnswerListener,
   type HttpClient,
@@ -54,10 +65,12 @@ export class JobClient {
   readonly #path: string;
   readonly #ports: ClientPorts;
   #settings: (ClientSettings & { readonly readMs: number }) | undefined;
+  readonly #socketPath: string | undefined;
   readonly #token: SharedToken | undefined;
 
-  /** `path`: of the file that has the settings. */
-  constructor(given: LogInSettings, path: string, ports: ClientPorts) {
+  /** `path`: of the file that has the settings. `socketPath`: a Unix socket for `get`. */
+  constructor(given: LogInSettings, path: string, ports: ClientPorts, socketPath?: string) {
+    this.#socketPath = socketPath;
     this.#given = given;
     this.#path = path;
     this.#ports = ports;
@@ -85,23 +98,48 @@ export class JobClient {
     return proxy && this.#ports.confinement ? { ...settings, proxy: { ...proxy, isAnonymous: true } } : settings;
   }
 
-  /** The listener gets only an answer with the status 200. Throws StatusError for any other. */
-  async get(first: URL, headers: Headers, signal: AbortSignal, listener: AnswerListener): Promise<void> {
-    const { client, clock, userAgent } = this.#ports;
+  /** The files and the token of this moment. */
+  async #access(signal: AbortSignal) {
+    const { clock } = this.#ports;
     if (!this.#settings || clock.monotonicMs() - this.#settings.readMs > settingsAgeMsMax)
       this.#settings = { ...(await untilAborted(this.#settingsOf(this.#given), signal)), readMs: clock.monotonicMs() };
-    const { tls, proxy, headers: own } = this.#settings;
+    const { tls, proxy, headers } = this.#settings;
+    const token = this.#token && { authorization: await untilAborted(this.#token.header(), signal) };
+    const noteStatus = (status: number): void => {
+      if (status === 401 && token) this.#token?.noteRefusal(token.authorization);
+    };
+    return { tls, proxy, own: { ...headers, ...token }, noteStatus };
+  }
+
+  /** Follows no redirect, and resolves with any status. */
+  readonly post: HttpClient['post'] = async (url, contentType, body, timeoutMs, options) => {
+    const { client, userAgent } = this.#ports;
+    // Files and tokens have time limits of their own.
+    const { tls, proxy, own, noteStatus } = await this.#access(new AbortController().signal);
+    const headers = { 'user-agent': userAgent, ...options?.headers, ...own };
+    try {
+      const answer = await client.post(url, contentType, body, timeoutMs, { ...options, headers, tls, proxy });
+      noteStatus(answer.status);
+      return answer;
+    } catch (error) {
+      throw hasCode(error, 'HTTP_NOT_SENT') ? new TimbalaError('HTTP_NOT_SENT', errorFields(error).what) : error;
+    }
+  };
+
+  /** The listener gets only an answer with the status 200. Throws StatusError for any other. */
+  async get(first: URL, headers: Headers, signal: AbortSignal, listener: AnswerListener): Promise<void> {
+    const { client, userAgent } = this.#ports;
+    const { tls, proxy, own, noteStatus } = await this.#access(signal);
     const { follow_redirects: follows } = this.#given;
     const plain = { 'user-agent': userAgent, ...headers };
-    const token = this.#token && { authorization: await untilAborted(this.#token.header(), signal) };
-    let options = { tls, proxy, headers: { ...plain, ...own, ...token } };
+    let options = { tls, proxy, headers: { ...plain, ...own } };
     for (let url = first, count = 0; count <= redirectsMax; count++) {
       let location = '';
-      await client.get(url, options, signal, {
+      await client.get(url, { ...options, socketPath: this.#socketPath }, signal, {
         ...listener,
         onHead: (status, header) => {
           if (status === 200) return listener.onHead(status, header);
-          if (status === 401 && token) this.#token?.noteRefusal(token.authorization);
+          noteStatus(status);
           if (follows && redirects.has(status)) location = header('location');
           if (location === '') throw new StatusError(status, header('retry-after'), url.protocol === 'http:');
           return false;

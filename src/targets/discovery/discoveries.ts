@@ -3,10 +3,11 @@
 import { type MaybeGenerated, portsFor } from '../confined-files.ts';
 import type { DiscoveriesSettings } from '../discovery-keys.ts';
 import { consulSource } from './consul.ts';
+import { dockerSource } from './docker.ts';
 import { KubernetesSource } from './kubernetes/source.ts';
 import { ObjectWatches } from './kubernetes/watches.ts';
 import { dnsSource, fileSource, httpSource } from './lists.ts';
-import { keyOfSettings, listedGroups, type SourcePorts, type TargetSource } from './source.ts';
+import { keyOfSettings, listedGroups, PolledSource, type SourcePorts, type TargetSource } from './source.ts';
 
 type Kind = Exclude<keyof DiscoveriesSettings, 'static_configs'>;
 type Start<Given> = (given: Given, path: string, ports: SourcePorts, watches: ObjectWatches) => TargetSource;
@@ -17,6 +18,12 @@ const sources: { readonly [Name in Kind]: Start<DiscoveriesSettings[Name][number
   http_sd_configs: httpSource,
   kubernetes_sd_configs: (...all) => new KubernetesSource(...all),
   consul_sd_configs: consulSource,
+  docker_sd_configs: dockerSource,
+  ec2_sd_configs(given, path, ports) {
+    // Few nodes need the memory of its parser and its signer.
+    const loaded = import('./ec2/instances.ts').then(({ ec2Poll }) => ec2Poll(given, path, ports));
+    return new PolledSource('ec2_sd_configs', given.refresh_interval, async (...all) => (await loaded)(...all), ports);
+  },
 };
 
 export class Discoveries {
@@ -33,7 +40,7 @@ export class Discoveries {
   sourcesOf(settings: DiscoveriesSettings & MaybeGenerated, path: string): TargetSource[] {
     const shared = <Name extends Kind>(kind: Name): TargetSource[] =>
       settings[kind].map((given) => {
-        const key = keyOfSettings([given, path.replace(/[^\\/]*$/, ''), settings.generatedIn]);
+        const key = keyOfSettings([kind, given, path.replace(/[^\\/]*$/, ''), settings.generatedIn]);
         const source =
           this.#running.get(key) ?? sources[kind](given, path, portsFor(settings, this.#ports), this.#watches);
         this.#running.set(key, source);

@@ -1,7 +1,7 @@
 // What all discoveries share. A source that fails keeps its last targets.
 import { errorText, reportIfBug, secondMs } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
-import { type DnsAddress, type Random, sleep, untilTickMs } from '../../ports/index.ts';
+import { type AwsDefaults, type DnsAddress, type Random, sleep, untilTickMs } from '../../ports/index.ts';
 import type { ClientPorts } from '../client/job-client.ts';
 import type { WorkPacer } from './pacer.ts';
 import type { DiscoveriesSettings } from '../discovery-keys.ts';
@@ -32,6 +32,10 @@ export interface SourcePorts extends ClientPorts {
   readonly random: Random;
   readonly memory: DiscoveryMemory;
   readonly pacer: WorkPacer;
+  /** Without it, the settings of EC2 must have a region and keys. */
+  readonly aws?: AwsDefaults;
+  /** True if the members of a cluster share the targets, so that each must find the same. */
+  readonly isShared?: boolean;
   onChange(): void;
   /** Is called when a discovery begins to fail, or fails for another reason. */
   onFailure(reason: string): void;
@@ -64,6 +68,10 @@ export const listedGroups = (
 
 /** For a part of the name of a label. */
 export const sanitized = (text: string): string => text.replaceAll(/\W/gu, '_');
+
+/** Labels of the form `__meta_PREFIX_NAME`. One without a value is left out. */
+export const metaLabels = (prefix: string, values: object): [string, string][] =>
+  Object.entries(values).map(([name, value = '']) => [`__meta_${prefix}_${sanitized(name)}`, String(value)]);
 
 /** Resolves to undefined if nothing has changed. It may report a failure of a part, and still return targets. */
 export type Poll = (stop: AbortSignal, fail: (reason: string) => void) => Promise<readonly ListedGroup[] | undefined>;

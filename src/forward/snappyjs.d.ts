@@ -1,4 +1,4 @@
-// The part of snappyjs (plain JavaScript, without types of its own) that the load generator and its test use.
+// The types of snappyjs, which has none of its own.
 declare module 'snappyjs' {
   const snappy: { compress(input: Uint8Array): Uint8Array; uncompress(input: Uint8Array): Uint8Array };
   export default snappy;

@@ -1,0 +1,82 @@
+// `timbala forward`: reads samples from a running node, ten minutes at a time, and sends them as that node would.
+import { errorText, mib, minuteMs, reportIfBug, TimbalaError } from '../base/index.ts';
+import { NodeSource } from '../export/index.ts';
+import { HistorySender, holdSeries, receiverText } from '../forward/index.ts';
+import { Labels } from '../model/index.ts';
+import { findFiles, NodeHashes, NodeHttpClient, operatorFiles, readTextSync, settingChecks } from '../node/index.ts';
+import { type ForwardedLabels, loadNodeFile } from '../server/index.ts';
+import { askApi } from './ask-api.ts';
+import { exportNodeAt } from './export-node.ts';
+import type { ForwardCommand } from './forward-arguments.ts';
+import { count, Progress, type ProgressPorts } from './progress.ts';
+import { tenantNode } from './tenant-node.ts';
+
+const stepMs = 10 * minuteMs;
+
+async function settingsOf({ name, configFile }: ForwardCommand) {
+  const { parseNodeFile } = await loadNodeFile();
+  const readText = (path: string): string => readTextSync(path, 'FILE_UNREADABLE');
+  const { settings } = parseNodeFile(configFile, {
+    ...operatorFiles,
+    readText,
+    findFiles,
+    checkTls: settingChecks.checkTls,
+  });
+  const { entries } = settings.forward;
+  const entry = entries.find((each) => each.name === name);
+  if (entry) return { entry, labelsOfFile: new Labels(settings.scraping.externalLabels) };
+  const known = entries.map((each) => each.name).join(', ') || 'nothing';
+  throw new TimbalaError('COMMAND_INVALID', `timbala.forward in ${configFile} names ${known}; add ${name} to it`);
+}
+
+async function sendAll(source: NodeSource, sender: HistorySender): Promise<void> {
+  const { startMs: firstMs, endMs: lastMs } = source.range;
+  for (let startMs = firstMs; startMs <= lastMs; startMs += stepMs) {
+    const endMs = Math.min(lastMs, startMs + stepMs - 1);
+    try {
+      await sender.send(await holdSeries(source.chunks({ startMs, endMs })), { fromMs: startMs, toMs: endMs });
+    } catch (cause) {
+      reportIfBug(cause);
+      const { sent, rejected } = sender.counts;
+      const consequence = `${count(sent, 'sample')} accepted and ${rejected} rejected`;
+      const remedy = `continue with --start=${new Date(startMs).toISOString()}`;
+      throw new TimbalaError('FORWARD_INCOMPLETE', { what: errorText(cause), consequence, remedy }, { cause });
+    }
+  }
+}
+
+/** Throws FORWARD_INCOMPLETE unless the receiver has accepted every sample. */
+export async function runForwardCommand(command: ForwardCommand, ports: ProgressPorts): Promise<void> {
+  const [{ clock, tell }, { name, selectors, range, httpAddress }] = [ports, command];
+  const { entry, labelsOfFile } = await settingsOf(command);
+  const node = await tenantNode({ httpAddress, tenant: entry.tenant });
+  // Only the node has its variables and the labels of its Operator, so its labels win over those of the file.
+  const { externalLabels, omittedLabels } = await askApi<ForwardedLabels>(node, 'status/forwarding');
+  const labels = Labels.of([...labelsOfFile.without(...omittedLabels).entries(), ...Object.entries(externalLabels)]);
+  const progress = new Progress(ports);
+  const reader = exportNodeAt(node, { clock, warn: (warning) => tell(`${warning}\n`) });
+  const source = await NodeSource.open(reader, selectors, range, (state) => progress.show(state));
+  if (!source)
+    throw new TimbalaError('EXPORT_NOTHING', `no series of ${selectors.join(' or ')} has samples in this time`);
+  const sender = new HistorySender(entry, labels, {
+    clock,
+    client: new NodeHttpClient(),
+    files: operatorFiles,
+    hashes: new NodeHashes(),
+    userAgent: 'Timbala',
+    memoryBytes: 512 * mib,
+  });
+  await sendAll(source, sender).finally(() => progress.end());
+
+  const { sent, filtered, rejected, invalid, duplicate, out_of_order: unordered } = sender.counts;
+  tell(`Accepted by ${name}: ${count(sent, 'sample')}.\n`);
+  if (filtered > 0) tell(`Left out by the settings of the entry: ${count(filtered, 'sample')}.\n`);
+  const failures = [
+    sender.rejection &&
+      `${name} has rejected ${count(rejected, 'sample')}: ${receiverText(sender.rejection)}. It must accept samples of this age`,
+    invalid > 0 && `write_relabel_configs leave ${count(invalid, 'sample')} without a metric name`,
+    duplicate + unordered > 0 &&
+      `several series get the same labels, so ${count(duplicate + unordered, 'sample')} would be out of order; select them one by one`,
+  ].filter(Boolean);
+  if (failures.length > 0) throw new TimbalaError('FORWARD_INCOMPLETE', failures.join('; '));
+}

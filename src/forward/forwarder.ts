@@ -1,0 +1,176 @@
+// Forwards the batches of one node to the receivers of its entries (decision 0056). All entries share one queue, and none waits for
+// another. Every sample that it is given is accepted by the receiver, or counted, or lies in a gap.
+import { errorMessage, hourMs, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
+import type { Labels } from '../model/index.ts';
+import { type Disk, onNextTick, type Timer, waitAtMost } from '../ports/index.ts';
+import { type EntryReport, EntrySender, type SenderContext } from './entry-sender.ts';
+import { type ForwardGap, GapList, queuedBetween } from './gaps.ts';
+import { BatchQueue } from './queue/batch-queue.ts';
+import { queueDirectory } from './queue/files.ts';
+import type { QueuedBatch } from './queue/records.ts';
+import { SavedState } from './queue/saved-state.ts';
+import type { ForwardEntry } from './settings/index.ts';
+
+const syncMs = 8 * secondMs;
+const drainMs = 5 * secondMs;
+/** An entry that was removed by mistake loses nothing if it is back within this time. */
+export const removedKeptMs = hourMs;
+/** Of the memory: for batches that find no room on the disk. The entries share the rest. */
+const queueShare = 0.1;
+
+export type ForwardPorts = SenderContext['ports'] & {
+  readonly disk: Disk;
+  /** Is told whose batches the entries need. With none, the forwarder has removed its files. */
+  onTenants(tenants: readonly string[]): void;
+};
+
+export interface ForwardReport {
+  readonly entries: readonly EntryReport[];
+  readonly gaps: readonly ForwardGap[];
+  readonly queueBytes: number;
+  /** Why the backlog would not outlast a restart. Empty if it would. */
+  readonly diskFailure: string;
+}
+
+export class Forwarder {
+  readonly #ports: ForwardPorts;
+  readonly #state: SavedState;
+  readonly #queue: BatchQueue;
+  readonly #gaps: GapList;
+  readonly #context: SenderContext;
+  readonly #senders = new Map<string, EntrySender>();
+  /** If the positions are lost, the first entries begin at the oldest batch. */
+  #arePositionsLost: boolean;
+  #saveFailure = '';
+  #timer: Timer | undefined;
+  #isStopped = false;
+
+  /** Throws if the directory of the queue can't be listed. */
+  constructor(ports: ForwardPorts) {
+    const { disk, clock, log, memoryBytes } = ports;
+    this.#ports = ports;
+    this.#state = new SavedState(disk);
+    const { cursors = [], gaps = [], end = 0, runningMs } = this.#state.loaded ?? {};
+    this.#queue = new BatchQueue(disk, end, queueShare * memoryBytes);
+    this.#arePositionsLost = !this.#state.loaded && this.#queue.sizeBytes > 0;
+    this.#gaps = new GapList(gaps);
+    this.#context = {
+      ports,
+      queue: this.#queue,
+      save: () => this.#save(false),
+      noteGap: (entry, reason, times) => {
+        const gap = { entry, reason, ...times };
+        if (this.#gaps.add({ ...gap, notedMs: clock.nowMs() })) log.warn('forwarding-gap', gap);
+      },
+    };
+    for (const cursor of cursors) this.#senders.set(cursor.name, new EntrySender(cursor, this.#context));
+    if (runningMs !== undefined) this.noteLost('crash', runningMs, Math.min(clock.nowMs(), runningMs + minuteMs));
+  }
+
+  /** A new entry begins with the batches that follow. */
+  follow(entries: readonly ForwardEntry[], externalLabels: Labels): void {
+    const { clock, log, memoryBytes } = this.#ports;
+    for (const entry of entries) {
+      const sender = this.#senders.get(entry.name) ?? this.#add(entry);
+      Object.assign(sender.cursor, { tenant: entry.tenant, removedMs: undefined });
+      sender.follow({ entry, externalLabels, memoryBytes: ((1 - queueShare) * memoryBytes) / entries.length });
+    }
+    this.#arePositionsLost = false;
+    for (const [name, sender] of this.#senders) {
+      if (entries.some((entry) => entry.name === name) || sender.cursor.removedMs !== undefined) continue;
+      log.warn('forwarding-entry-removed', { entry: name });
+      sender.cursor.removedMs = clock.nowMs();
+      sender.follow(undefined);
+    }
+    this.#tick();
+  }
+
+  #add({ name, tenant }: ForwardEntry): EntrySender {
+    const nowMs = this.#ports.clock.nowMs();
+    const { start, firstMs = nowMs } = this.#queue.after(this.#arePositionsLost ? -1 : Infinity);
+    const sender = new EntrySender(
+      { name, tenant, position: start, roundEnd: start, reachedMs: firstMs },
+      this.#context,
+    );
+    if (this.#arePositionsLost) sender.noteGap('damaged', queuedBetween(firstMs, nowMs));
+    this.#senders.set(name, sender);
+    return sender;
+  }
+
+  append(batches: readonly QueuedBatch[]): void {
+    const [first, last] = [batches[0], batches.at(-1)];
+    if (!first || !last || this.#senders.size === 0) return;
+    if (!this.#queue.append(batches)) this.noteLost('full', first.queuedMs, last.queuedMs);
+    this.#send();
+  }
+
+  /** The batches of this time have not reached the queue. */
+  noteLost(reason: 'crash' | 'full' | 'memory', firstMs: number, lastMs: number): void {
+    for (const sender of this.#senders.values()) sender.noteGap(reason, queuedBetween(firstMs, lastMs));
+  }
+
+  #send(): void {
+    for (const sender of this.#senders.values()) {
+      sender.skipDropped();
+      void sender.send();
+    }
+  }
+
+  #tick(): void {
+    const { clock, disk, onTenants } = this.#ports;
+    this.#timer?.cancel();
+    if (this.#isStopped) return;
+    for (const [name, { cursor }] of this.#senders)
+      if (clock.nowMs() - (cursor.removedMs ?? Infinity) >= removedKeptMs) this.#senders.delete(name);
+    if (this.#senders.size > 0) {
+      this.#save(true);
+      this.#onDisk(() => this.#queue.makeRoom());
+      this.#send();
+      this.#timer = onNextTick(clock, syncMs, () => this.#tick());
+    } else {
+      this.#isStopped = true;
+      this.#onDisk(() => disk.removeTree(queueDirectory));
+    }
+    onTenants([...new Set(this.#senders.values().map(({ cursor }) => cursor.tenant))]);
+  }
+
+  #save(isSynced: boolean, isLast = false): void {
+    if (this.#isStopped) return;
+    const [queue, nowMs] = [this.#queue, this.#ports.clock.nowMs()];
+    const cursors = Array.from(this.#senders.values(), ({ cursor }) => cursor);
+    const state = { cursors, gaps: this.#gaps.recent(nowMs), end: queue.end, runningMs: isLast ? undefined : nowMs };
+    this.#saveFailure = '';
+    if (isSynced) this.#onDisk(() => queue.sync());
+    this.#onDisk(() => this.#state.save(state, isSynced));
+    this.#onDisk(() => queue.release(Math.min(...cursors.map(({ position }) => position))));
+  }
+
+  /** Forwarding goes on without a disk. */
+  #onDisk(work: () => unknown): void {
+    try {
+      work();
+    } catch (error) {
+      reportIfBug(error);
+      this.#saveFailure = errorMessage(error);
+    }
+  }
+
+  report(): ForwardReport {
+    return {
+      entries: Array.from(this.#senders.values(), (sender) => sender.report()),
+      gaps: this.#gaps.recent(this.#ports.clock.nowMs()),
+      queueBytes: this.#queue.sizeBytes,
+      diskFailure: this.#queue.failure || this.#saveFailure,
+    };
+  }
+
+  /** First sends what it can within a few seconds, because other members go on with the same series. */
+  async stop(): Promise<void> {
+    const senders = [...this.#senders.values()];
+    await waitAtMost(this.#ports.clock, drainMs, Promise.all(senders.map((sender) => sender.send())));
+    this.#timer?.cancel();
+    for (const sender of senders) sender.follow(undefined);
+    this.#save(true, true);
+    this.#isStopped = true;
+  }
+}

@@ -1,0 +1,167 @@
+// The batches that wait to be forwarded, in the order of their arrival. A *position* counts all bytes that were ever queued. They lie in
+// *segments*, of which only the newest grows, and the oldest goes first.
+//
+// The queue yields to storage. If the disk is short of space, it drops its backlog, and passes new batches on through memory.
+import { errorMessage, gib, hasCode, mib, reportIfBug } from '../../base/index.ts';
+import type { Disk } from '../../ports/index.ts';
+import { bytesAt, queueDirectory, withFile } from './files.ts';
+import { decodeBatch, encodeBatches, type QueuedBatch, readRecord } from './records.ts';
+
+const diskShareMax = 1 / 20;
+const segmentBytesMax = 16 * mib;
+/** Retention ends its grace period if less than this is free, and less than the data files take. */
+const nearlyFullBytes = gib;
+/** Other writers can take some space before the queue looks again. */
+const marginBytesMax = 256 * mib;
+
+interface Segment {
+  readonly start: number;
+  readonly firstMs: number;
+  sizeBytes: number;
+  /** Only if the segment has no file. */
+  readonly bytes?: Uint8Array;
+}
+
+export interface ReadBatch {
+  readonly batch: QueuedBatch;
+  /** The position after it. */
+  readonly next: number;
+}
+
+const nameOf = ({ start, firstMs }: Segment): string => `${start}-${firstMs}`;
+const sizeOf = (segments: readonly Segment[]): number => segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+
+export class BatchQueue {
+  /** The position of the next batch. */
+  end: number;
+  /** Why the latest batches are not on the disk. Empty if they are. */
+  failure = '';
+  readonly #disk: Disk;
+  readonly #memoryBytesMax: number;
+  readonly #segments: Segment[] = [];
+  /** A segment of an earlier process may have a torn end, and is never continued. */
+  #growing: Segment | undefined;
+  readonly #unsynced = new Set<Segment>();
+
+  /** `knownEnd`: the end that was last saved. A power failure may have lost the batches before it. Throws the errors of the disk. */
+  constructor(disk: Disk, knownEnd: number, memoryBytesMax: number) {
+    this.#disk = disk;
+    this.#memoryBytesMax = memoryBytesMax;
+    for (const { name, isDirectory } of disk.exists(queueDirectory) ? disk.list(queueDirectory) : []) {
+      const [, start, firstMs] = /^(\d+)-(\d+)$/.exec(name) ?? [];
+      if (!start || isDirectory) continue;
+      const sizeBytes = withFile(disk, name, 'read', (file) => file.sizeBytes());
+      if (sizeBytes > 0) this.#segments.push({ start: Number(start), firstMs: Number(firstMs), sizeBytes });
+      else disk.removeFile(`${queueDirectory}/${name}`);
+    }
+    this.#segments.sort((a, b) => a.start - b.start);
+    this.end = this.#segments.reduce((end, { start, sizeBytes }) => Math.max(end, start + sizeBytes), knownEnd);
+  }
+
+  get start(): number {
+    return this.#segments[0]?.start ?? this.end;
+  }
+
+  get sizeBytes(): number {
+    return sizeOf(this.#segments);
+  }
+
+  /** Returns false if neither the disk nor memory has room for them. */
+  append(batches: readonly QueuedBatch[]): boolean {
+    const [first] = batches;
+    if (!first) return true;
+    const bytes = encodeBatches(batches);
+    const fresh = { start: this.end, firstMs: first.queuedMs, sizeBytes: 0 };
+    try {
+      this.failure = this.makeRoom(bytes.length) ? '' : 'the disk is nearly full';
+      if (!this.failure) this.#write(bytes, fresh);
+    } catch (error) {
+      reportIfBug(error);
+      this.failure = errorMessage(error);
+    }
+    if (this.failure) {
+      this.#growing = undefined;
+      if (sizeOf(this.#segments.filter((each) => each.bytes)) + bytes.length > this.#memoryBytesMax) return false;
+      this.#segments.push({ ...fresh, sizeBytes: bytes.length, bytes });
+    }
+    this.end += bytes.length;
+    return true;
+  }
+
+  #write(bytes: Uint8Array, fresh: Segment): void {
+    const segment = this.#growing ?? fresh;
+    try {
+      withFile(this.#disk, nameOf(segment), 'write', (file) => file.write(bytes, segment.sizeBytes));
+    } catch (error) {
+      if (segment === fresh) this.#removeFile(fresh);
+      throw error;
+    }
+    if (segment === fresh) this.#segments.push(fresh);
+    segment.sizeBytes += bytes.length;
+    this.#unsynced.add(segment);
+    this.#growing = segment;
+  }
+
+  /** Drops the oldest segments until the queue is within its bounds. Returns whether the disk has room for so many more bytes. */
+  makeRoom(addedBytes = 0): boolean {
+    const [totalBytes, freeBytes, heldBytes] = [this.#disk.totalBytes(), this.#disk.freeBytes(), this.sizeBytes];
+    const shareBytes = diskShareMax * totalBytes;
+    const marginBytes = Math.min(marginBytesMax, shareBytes / 2);
+    const keptFreeBytes = freeBytes < Infinity ? Math.min(nearlyFullBytes, totalBytes - freeBytes) : 0;
+    const onDisk = this.#segments.filter(({ bytes }) => !bytes);
+    let excessBytes = Math.max(heldBytes - shareBytes, keptFreeBytes + marginBytes - freeBytes) + addedBytes;
+    if ((this.#growing?.sizeBytes ?? 0) >= Math.min(segmentBytesMax, marginBytes / 4)) this.#growing = undefined;
+    for (const segment of onDisk) {
+      // The newest file may use the margin, so a receiver that keeps up loses nothing.
+      if (excessBytes <= (segment === onDisk.at(-1) ? marginBytes + addedBytes : 0)) break;
+      if (segment === this.#growing) this.#growing = undefined;
+      this.release(segment.start + segment.sizeBytes);
+      excessBytes -= segment.sizeBytes;
+    }
+    return excessBytes <= 0;
+  }
+
+  /** Removes the finished segments before this position. */
+  release(position: number): void {
+    for (let oldest; (oldest = this.#segments[0]) && oldest !== this.#growing; this.#segments.shift()) {
+      if (oldest.start + oldest.sizeBytes > position) return;
+      this.#unsynced.delete(oldest);
+      if (!oldest.bytes) this.#removeFile(oldest);
+    }
+  }
+
+  #removeFile(segment: Segment): void {
+    const path = `${queueDirectory}/${nameOf(segment)}`;
+    if (this.#disk.exists(path)) this.#disk.removeFile(path);
+  }
+
+  sync(): void {
+    for (const segment of this.#unsynced) {
+      this.#unsynced.delete(segment);
+      withFile(this.#disk, nameOf(segment), 'write', (file) => file.sync());
+    }
+  }
+
+  /** Where the segment after this position begins, and when. The time is undefined if there is none yet. */
+  after(position: number): { readonly start: number; readonly firstMs?: number } {
+    return this.#segments.find(({ start }) => start > position) ?? { start: this.end };
+  }
+
+  /** Undefined if the batch was dropped or damaged. Throws DISK_UNAVAILABLE, after which it should be read again. */
+  read(position: number): ReadBatch | undefined {
+    const segment = this.#segments.findLast(({ start }) => start <= position);
+    if (!segment) return undefined;
+    const [{ bytes }, at] = [segment, position - segment.start];
+    try {
+      const record = bytes
+        ? readRecord((offset, count) => bytes.subarray(at + offset, at + offset + count))
+        : withFile(this.#disk, nameOf(segment), 'read', (file) =>
+            readRecord((offset, count) => bytesAt(file, at + offset, count)),
+          );
+      return record && { batch: decodeBatch(record.content), next: position + record.sizeBytes };
+    } catch (error) {
+      if (hasCode(error, 'DISK_IO', 'DISK_NOT_FOUND')) return undefined;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,2 @@
+export { queueDirectory } from './files.ts';
+export type { QueuedBatch } from './records.ts';

@@ -1,0 +1,37 @@
+// AwsDefaults of this machine. Every thread has this port, so it loads its code only when it is used.
+import { fallBackTo, secondMs, utf8Text } from '../base/index.ts';
+import type { AwsDefaults } from '../ports/index.ts';
+
+const { env } = process;
+const loadKeys = () => import('./s3/access-keys.ts');
+
+async function regionOfProfile(profile: string): Promise<string> {
+  const path = env['AWS_CONFIG_FILE'] || `${env['HOME']}/.aws/config`;
+  const { readProfile } = await loadKeys();
+  return (await readProfile(path, profile || env['AWS_PROFILE'] || 'default'))['REGION'] ?? '';
+}
+
+async function regionOfInstance(): Promise<string> {
+  if ((env['AWS_EC2_METADATA_DISABLED'] || 'false') !== 'false') return '';
+  const { exchange } = await import('./s3/exchange.ts');
+  const ask = async (method: string, path: string, headers: Record<string, string>): Promise<string> => {
+    const url = new URL(`/latest/${path}`, env['AWS_EC2_METADATA_SERVICE_ENDPOINT'] || 'http://169.254.169.254').href;
+    const { status, body } = await exchange({ method, url, headers }, { idleMs: secondMs, wholeMs: 5 * secondMs }, {});
+    return status === 200 ? utf8Text(body) : '';
+  };
+  const token = await ask('PUT', 'api/token', { 'x-aws-ec2-metadata-token-ttl-seconds': '60' });
+  return ask('GET', 'meta-data/placement/region', { 'x-aws-ec2-metadata-token': token });
+}
+
+export const awsDefaults: AwsDefaults = {
+  region: async (profile) =>
+    env['AWS_REGION'] ||
+    env['AWS_DEFAULT_REGION'] ||
+    (await regionOfProfile(profile).catch(fallBackTo(''))) ||
+    regionOfInstance().catch(fallBackTo('')),
+
+  async keys(profile, region) {
+    const [{ chainOfAws }, { proxyFor }] = await Promise.all([loadKeys(), import('./outgoing/proxies.ts')]);
+    return chainOfAws(region, async (url) => ({ proxy: proxyFor(new URL(url), {}, env, 'HTTP_NOT_SENT') }), profile);
+  },
+};

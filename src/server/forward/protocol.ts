@@ -1,0 +1,64 @@
+// The messages of forwarding: from the workers that make samples to the main thread, and between that and the forwarding worker.
+import type { Problem } from '../../api/index.ts';
+import type { QueuedBatch } from '../../forward/queue/index.ts';
+import type { ForwardEntry } from '../../forward/settings/index.ts';
+import type { Tenants } from '../../model/index.ts';
+import type { MetricFamily } from '../metrics/registry.ts';
+import type { StorageStart } from '../role.ts';
+
+export interface MadeBatches extends Pick<QueuedBatch, 'tenant' | 'isOfRules'> {
+  /** Each has a buffer of its own. */
+  readonly packed: readonly Uint8Array[];
+}
+
+/** What scraping and rules know of forwarding. */
+export interface ForwardIntake {
+  /** Only their samples are wanted. */
+  readonly tenants: readonly string[];
+  onTenants(listener: () => void): void;
+  /** Never waits, and never throws. */
+  take(made: MadeBatches): void;
+}
+
+/** The answer of GET /api/v1/status/forwarding. */
+export interface ForwardedLabels {
+  readonly externalLabels: Readonly<Record<string, string>>;
+  /** The names of the external labels that this node does not send. */
+  readonly omittedLabels: readonly string[];
+}
+
+export interface ForwardStart extends Pick<StorageStart, 'logLevel' | 'dataDirectory'> {
+  readonly memoryBytes: number;
+  readonly userAgent: string;
+}
+
+/** Batches that have not reached the worker, by the times of the first and the last. */
+export interface LostBatches {
+  readonly reason: 'crash' | 'memory';
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+/** Calls that the worker serves. */
+export type ForwardHandlers = {
+  readonly follow: (
+    state: Pick<ForwardedLabels, 'externalLabels'> & { readonly entries: readonly ForwardEntry[] },
+  ) => void;
+  /** `aheadMs`: how far this node's clock is ahead of the one by which it scrapes. */
+  readonly append: (message: {
+    readonly batches: readonly QueuedBatch[];
+    readonly lost: LostBatches | undefined;
+    readonly aheadMs: number;
+  }) => void;
+  readonly metrics: () => MetricFamily[];
+  /** `path`: of the configuration file. */
+  readonly problems: (reader: { readonly tenants: Tenants; readonly path: string }) => Problem[];
+  /** Of the entry that is furthest behind. */
+  readonly delayMs: () => number;
+  readonly stop: () => Promise<void>;
+};
+
+/** Notices of the worker. ForwardPorts describes them. */
+export type ForwardListener = {
+  readonly onTenants: (tenants: readonly string[]) => void;
+};

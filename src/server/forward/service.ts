@@ -1,0 +1,243 @@
+// The main thread's side of forwarding. It gathers the batches of scrapes and rules, and hands them to the forwarding worker once a second.
+// Nobody waits for that worker: what finds no room here becomes a gap. It runs only while there are entries, or a queue of earlier ones.
+import { type Problem, statusHandler } from '../../api/index.ts';
+import { errorText, kib, minuteMs, reportIfBug, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
+import { type QueuedBatch, queueDirectory } from '../../forward/queue/index.ts';
+import type { ForwardSettings } from '../../forward/settings/index.ts';
+import type { Tenants } from '../../model/index.ts';
+import {
+  type Clock,
+  type Disk,
+  type Log,
+  type Timer,
+  waitAtMost,
+  type WorkerHandle,
+  type Workers,
+} from '../../ports/index.ts';
+import type { FeatureProblems, ListeningNode, NodeFeature, NodeView } from '../feature.ts';
+import type { NodeGlobals } from '../global-settings.ts';
+import { type MetricFamily, single } from '../metrics/registry.ts';
+import { type NodeRoute, route } from '../route.ts';
+import type {
+  ForwardedLabels,
+  ForwardHandlers,
+  ForwardIntake,
+  ForwardListener,
+  ForwardStart,
+  LostBatches,
+  MadeBatches,
+} from './protocol.ts';
+
+export interface ForwardServiceOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly disk: Disk;
+  readonly workers: Workers;
+  readonly start: ForwardStart;
+  /** For the batches that wait on this thread. */
+  readonly waitingBytesMax: number;
+  readonly globals: Pick<NodeGlobals, 'externalLabels' | 'onChange'>;
+  /** In a cluster, the replica labels. A receiver that deduplicates by them would keep the targets of only one member. */
+  readonly omittedLabels: readonly string[];
+  readonly isScraping: boolean;
+  /** How far this node's clock is ahead of the one by which it scrapes. */
+  aheadMs(): number;
+}
+
+const gatherMs = secondMs;
+/** A little longer than the worker drains its queue. */
+const stopMsMax = 8 * secondMs;
+/** Metrics and the page Status must not wait for a worker whose disk hangs. */
+const answerMsMax = 2 * secondMs;
+
+export class ForwardService implements NodeFeature<ForwardSettings>, ForwardIntake {
+  tenants: readonly string[] = [];
+  readonly #options: ForwardServiceOptions;
+  readonly #listeners: (() => void)[] = [];
+  #settings: ForwardSettings | undefined;
+  #state: 'starting' | 'started' | 'closed' = 'starting';
+  #worker: { readonly handle: WorkerHandle; readonly peer: RpcPeer<ForwardHandlers> } | undefined;
+  /** Why the last worker has died. Empty as soon as another one works. */
+  #death = '';
+  /** The calls that change the worker, one after the other. So it knows its entries before it gets their batches. */
+  #turns: Promise<void> = Promise.resolve();
+  #waiting: QueuedBatch[] = [];
+  #waitingBytes = 0;
+  #lost: LostBatches | undefined;
+  #timer: Timer | undefined;
+
+  constructor(options: ForwardServiceOptions) {
+    this.#options = options;
+    options.globals.onChange(() => this.#follow());
+  }
+
+  routes(): NodeRoute[] {
+    const labels = statusHandler(() => this.#labels());
+    return [
+      route('read', 'GET /api/v1/status/forwarding', 'The labels that forwarded series get', labels, {
+        tenancy: 'none',
+      }),
+    ];
+  }
+
+  async #labels(): Promise<ForwardedLabels> {
+    const { globals, omittedLabels } = this.#options;
+    return { externalLabels: (await globals.externalLabels()).without(...omittedLabels).toObject(), omittedLabels };
+  }
+
+  apply(settings: ForwardSettings | undefined): void {
+    const { log, isScraping } = this.#options;
+    for (const reason of (isScraping && settings?.ignored) || [])
+      if (!this.#settings?.ignored.includes(reason)) log.warn('remote-write-ignored', { reason });
+    this.#settings = settings;
+    this.#want(this.tenants);
+    this.#follow();
+  }
+
+  start({ informed }: ListeningNode): void {
+    void informed.then(() => {
+      if (this.#state === 'starting') this.#state = 'started';
+      return this.#follow();
+    });
+  }
+
+  onTenants(listener: () => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** `ofWorker` has also the tenants of removed entries. */
+  #want(ofWorker: readonly string[]): void {
+    const tenants = [...new Set([...ofWorker, ...this.#entries.map(({ tenant }) => tenant)])].sort();
+    if (tenants.join() === this.tenants.join()) return;
+    this.tenants = tenants;
+    for (const listener of this.#listeners) listener();
+  }
+
+  get #entries(): ForwardSettings['entries'] {
+    return this.#settings?.entries ?? [];
+  }
+
+  #inTurn(work: () => Promise<void>): void {
+    this.#turns = this.#turns.then(work).catch(reportIfBug);
+  }
+
+  #follow(): void {
+    this.#inTurn(async () => {
+      if (!this.#worker && this.#entries.length === 0 && !this.#options.disk.exists(queueDirectory)) return;
+      const { externalLabels } = await this.#labels();
+      if (this.#state !== 'started') return;
+      await (this.#worker ??= this.#spawn()).peer.call('follow', { entries: this.#entries, externalLabels });
+      this.#death = '';
+      await this.#handOver();
+    });
+  }
+
+  #spawn() {
+    const { workers, start, clock, log } = this.#options;
+    const handle = workers.spawn('forward', start);
+    const listener: ForwardListener = {
+      onTenants: (tenants) => {
+        this.#want(tenants);
+        if (tenants.length > 0) return;
+        void this.#end();
+        // An entry may have been added in this very moment.
+        if (this.#entries.length > 0) this.#follow();
+      },
+    };
+    void handle.ended.then((error) => {
+      if (this.#worker?.handle !== handle) return undefined;
+      log.error('forward-worker-died', { error });
+      clock.setTimer(this.#death ? minuteMs / 2 : secondMs, () => this.#follow());
+      this.#death = errorText(error);
+      return this.#end();
+    });
+    return { handle, peer: new RpcPeer<ForwardHandlers>(handle.channel, listener) };
+  }
+
+  async #end(): Promise<void> {
+    const worker = this.#worker;
+    this.#worker = undefined;
+    worker?.peer.close('the forwarding worker has ended');
+    await worker?.handle.terminate();
+  }
+
+  take({ packed: all, ...origin }: MadeBatches): void {
+    const { clock, aheadMs, waitingBytesMax } = this.#options;
+    if (!this.tenants.includes(origin.tenant)) return;
+    const queuedMs = Math.round(clock.nowMs() - aheadMs());
+    // However large one scrape is, it finds room while the worker keeps up.
+    if (this.#waitingBytes > waitingBytesMax) return this.#lose('memory', queuedMs, queuedMs);
+    for (const packed of all) {
+      this.#waiting.push({ ...origin, queuedMs, packed });
+      this.#waitingBytes += packed.length + kib / 4;
+    }
+    const handOver = (): void => this.#inTurn(() => this.#handOver());
+    if (this.#waitingBytes > waitingBytesMax / 4) handOver();
+    else this.#timer ??= clock.setTimer(gatherMs, handOver);
+  }
+
+  #lose(reason: LostBatches['reason'], firstMs: number, lastMs: number): void {
+    const { firstMs: first = firstMs, lastMs: last = lastMs } = this.#lost ?? {};
+    this.#lost = { reason, firstMs: Math.min(first, firstMs), lastMs: Math.max(last, lastMs) };
+  }
+
+  async #handOver(): Promise<void> {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    const [batches, lost] = [this.#waiting, this.#lost];
+    if (!this.#worker || (batches.length === 0 && !lost)) return;
+    [this.#waiting, this.#waitingBytes, this.#lost] = [[], 0, undefined];
+    try {
+      const buffers = batches.map(({ packed }) => packed.buffer);
+      await this.#worker.peer.call('append', { batches, lost, aheadMs: this.#options.aheadMs() }, buffers);
+    } catch (error) {
+      reportIfBug(error);
+      if (lost) this.#lose(lost.reason, lost.firstMs, lost.lastMs);
+      for (const { queuedMs } of batches) this.#lose('crash', queuedMs, queuedMs);
+    }
+  }
+
+  async #ask<Result>(ask: (peer: RpcPeer<ForwardHandlers>) => Promise<Result>): Promise<Result | undefined> {
+    return this.#worker && waitAtMost(this.#options.clock, answerMsMax, ask(this.#worker.peer).catch(reportIfBug));
+  }
+
+  /** No other member has this node's queue. Throws FORWARD_BACKLOG. */
+  async demandNoBacklog(): Promise<void> {
+    if (this.#entries.length === 0) return;
+    const delayMs = await this.#ask((peer) => peer.call('delayMs', undefined));
+    if (delayMs !== undefined && delayMs <= minuteMs) return;
+    const remedy = 'wait until its Status page shows no delay, or add --force to give up its backlog';
+    throw new TimbalaError('FORWARD_BACKLOG', { what: 'this node still has samples to forward', remedy });
+  }
+
+  async metrics(): Promise<MetricFamily[]> {
+    if (this.#entries.length === 0) return [];
+    const families = await this.#ask((peer) => peer.call('metrics', undefined));
+    return [
+      single('timbala_forward_up', '0 while the forwarding thread does not respond.', Number(Boolean(families))),
+      ...(families ?? []),
+    ];
+  }
+
+  async problems({ file }: NodeView, tenants: Tenants): Promise<FeatureProblems> {
+    const path = file.path ?? 'FILE';
+    const problems: Problem[] = (await this.#ask((peer) => peer.call('problems', { tenants, path }))) ?? [];
+    if (this.#death) {
+      const remedy = `The node retries automatically. Check the directory ${queueDirectory} in the data directory, and --memory.`;
+      problems.push({ level: 'error', what: `Forwarding has stopped: ${this.#death}.`, remedy });
+    }
+    return { problems, forwardNames: tenants === 'all' ? this.#entries.map(({ name }) => name) : undefined };
+  }
+
+  /** The configuration on the page Settings has the entries. */
+  readonly shownSettings = async () => ({});
+
+  /** To be called when scrapes and rules have stopped. */
+  async stop(): Promise<void> {
+    this.#state = 'closed';
+    this.#inTurn(() => this.#handOver());
+    this.#inTurn(async () => this.#worker?.peer.call('stop', undefined));
+    await waitAtMost(this.#options.clock, stopMsMax, this.#turns);
+    await this.#end();
+  }
+}

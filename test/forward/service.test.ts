@@ -1,0 +1,104 @@
+// The main thread's side of forwarding, with a real worker role that dies or stands still.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SimClock } from '../../sim/clock.ts';
+import { SimDisk } from '../../sim/disk.ts';
+import { filesOf, writtenSamples } from '../../sim/scrape/written.ts';
+import { hourMs, kib, mib, minuteMs, secondMs } from '../../src/base/index.ts';
+import { Labels } from '../../src/model/index.ts';
+import type { WorkerHandle } from '../../src/ports/index.ts';
+import type { NodeView } from '../../src/server/feature.ts';
+import { ForwardService } from '../../src/server/forward/index.ts';
+import { InlineWorkers } from '../../src/server/inline-workers.ts';
+import type { ThreadPorts } from '../../src/server/role.ts';
+import { encodeWriteRequest, packRequest, unwrapSnappy } from '../../src/wire/index.ts';
+import { oneSample, TestLog, until } from '../fixtures/server/node.ts';
+import { forwarding, parsedFile, startMs } from './site.ts';
+
+const settings = parsedFile(JSON.stringify(forwarding({ central: {} }))).settings.forward;
+
+async function start(aheadMs = 0) {
+  const [clock, disk, log] = [new SimClock(startMs + aheadMs), new SimDisk(), new TestLog()];
+  const site = { status: 204, received: [] as string[], running: new Set<WorkerHandle>() };
+  const post = async (_url: string, _type: string, body: Uint8Array) => {
+    if (site.status === 204)
+      site.received.push(...writtenSamples(unwrapSnappy(body, mib)).map(({ labels }) => String(labels)));
+    return { status: site.status, headers: {}, body: '' };
+  };
+  const spawn: InlineWorkers['spawn'] = (role, given) => {
+    // The timers of a thread end with it.
+    const setTimer = (ms: number, work: () => void) => clock.setTimer(ms, () => site.running.has(handle) && work());
+    const own = { nowMs: () => clock.nowMs(), monotonicMs: () => clock.monotonicMs(), setTimer };
+    const ports = { clock: own, log, files: filesOf(), client: { post }, openDisk: () => disk };
+    const handle: WorkerHandle = new InlineWorkers(ports as unknown as ThreadPorts).spawn(role, given);
+    site.running.add(handle);
+    void handle.ended.then(() => site.running.delete(handle));
+    return handle;
+  };
+  const service = new ForwardService({
+    clock,
+    disk,
+    log,
+    workers: { spawn, createChannel: () => assert.fail() },
+    start: { logLevel: 'error', dataDirectory: '', memoryBytes: mib, userAgent: '' },
+    waitingBytesMax: kib,
+    globals: { externalLabels: async () => Labels.of({ site: 'north', twin: 'a' }), onChange() {} },
+    omittedLabels: ['twin'],
+    isScraping: true,
+    aheadMs: () => aheadMs,
+  });
+  service.start({ name: '', url: '', ready: Promise.resolve(), informed: Promise.resolve() });
+  await clock.advance(secondMs);
+  assert.equal(site.running.size, 0, 'a worker runs without an entry');
+  service.apply(settings);
+  await until(() => disk.exists('forward'), 'the worker has started');
+  const take = (name: string, tenant = 'default'): void => {
+    const request = encodeWriteRequest([oneSample({ __name__: name }, clock.nowMs() - aheadMs, 1)]);
+    service.take({ tenant, isOfRules: false, packed: [packRequest(request)] });
+  };
+  const problems = async () => JSON.stringify(await service.problems({ file: {} } as NodeView, 'all'));
+  return { site, clock, disk, service, take, problems };
+}
+
+test('samples leave within two seconds without a replica label, also from a member whose clock is wrong', async () => {
+  for (const aheadMs of [0, 3 * hourMs, -3 * hourMs]) {
+    const { site, clock, take } = await start(aheadMs);
+    take('m');
+    take('foreign', 'shop');
+    await clock.advance(2 * secondMs);
+    assert.deepEqual(site.received, ['m{site="north"}']);
+  }
+});
+
+test('a worker that dies is replaced, and batches without room meanwhile become a gap', async () => {
+  const { site, clock, take, problems } = await start();
+  for (const worker of site.running) await worker.terminate();
+  await clock.advance(1);
+  for (let index = 0; index < 20; index++) take(`m${index}`);
+  assert.match(await problems(), /Forwarding has stopped/);
+  await until(() => clock.advance(secondMs).then(() => site.received.length > 0), 'another worker sends');
+  assert.equal(site.received.length, 4);
+  assert.deepEqual((await problems()).match(/has stopped|crashed|came faster/g), ['crashed', 'came faster']);
+});
+
+test('a backlog of over a minute holds up a decommission', async () => {
+  const { site, clock, service, take } = await start();
+  site.status = 503;
+  take('m');
+  await clock.advance(minuteMs);
+  await service.demandNoBacklog();
+  await clock.advance(secondMs);
+  await assert.rejects(service.demandNoBacklog(), { code: 'FORWARD_BACKLOG' });
+});
+
+test('the worker and the queue go an hour after the last entry, and come back with the next', async () => {
+  const { site, clock, disk, service, take, problems } = await start();
+  service.apply(undefined);
+  await clock.advance(secondMs);
+  assert.match(await problems(), /central has left timbala.forward/);
+  await clock.advance(hourMs + minuteMs);
+  assert.deepEqual([site.running.size, service.tenants, disk.list('.')], [0, [], []]);
+  service.apply(settings);
+  take('m');
+  await until(() => site.received.length > 0, 'the sample has arrived');
+});

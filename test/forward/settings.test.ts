@@ -1,0 +1,73 @@
+// Which entries of `remote_write` a node reads, and what it says about the others.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { stringify } from 'yaml';
+import { problemsPage } from '../../src/server/status/cluster-problems.ts';
+import { forwarding, parsedFile } from './site.ts';
+
+test('a file that an earlier release accepted is accepted, and forwards nothing', () => {
+  const files = [
+    'remote_write: [{name: a, url: "http://a"}, {name: a, sigv4: {}, unknown: 1}, null]',
+    'remote_write: text',
+    'remote_writes: []',
+    'forward: [{name: a}]',
+    'forwards: 1',
+    'other: {forward: 1}',
+    'prometheus_operator_directories: []',
+  ];
+  for (const yaml of files) {
+    const { mistake, settings } = parsedFile(yaml);
+    assert.deepEqual([mistake, settings.forward.entries], [undefined, []], yaml);
+  }
+  assert.match(parsedFile('forward: []').warnings.join(), /belongs below timbala/);
+  assert.match(
+    parsedFile(files[0] ?? '').settings.forward.ignored.join(),
+    /line 1: .*add \{name: "a"\} to the list timbala.forward/,
+  );
+});
+
+test('a mistake in a named entry has its line', () => {
+  const good = forwarding({ a: {} });
+  const cases = [
+    [{ ...good, remote_write: [] }, /line 4: .*no entry of remote_write has the name a/],
+    [{ ...good, remote_write: [{ name: 'a' }, { name: 'a' }] }, /line 3: .*another entry has this name/],
+    [{ ...good, timbala: { forward: [{ name: 'a' }, { name: 'a' }] } }, /line 7: .*listed twice/],
+    [{ ...good, timbala: { forward: [{ name: 'a', tenant: '*' }] } }, /line 7: .*tenant/],
+    [forwarding(Object.fromEntries([...'abcdefghi'].map((name) => [name, {}]))), /line 30: .*at most 8/],
+    [forwarding({ a: { url: 'central:9090' } }), /line 3: .*expected a URL/],
+    [forwarding({ a: { protobuf_message: 'io.prometheus.write.v2.Request' } }), /line 4: .*only remote write 1.0/],
+    [forwarding({ a: { headers: { Authorization: 'a' } } }), /line 5: .*can't be set here/],
+    [forwarding({ a: { headers: { 'X-Key': 'a\nb' } } }), /line 4: .*invalid in an HTTP header/],
+    [forwarding({ a: { send_exemplar: true } }), /line \d: .*send_exemplar is unknown/],
+    ...['sigv4', 'azuread', 'google_iam'].map(
+      (key) => [forwarding({ a: { [key]: {} } }), /line 4: .*not supported/] as const,
+    ),
+  ] as const;
+  for (const [content, expected] of cases) assert.throws(() => parsedFile(stringify(content)), expected);
+});
+
+test('keys that only tune Prometheus are named', () => {
+  const entry = { queue_config: { max_shards: 5, max_samples_per_send: 9 }, metadata_config: { send_interval: '1m' } };
+  assert.deepEqual(parsedFile(stringify(forwarding({ a: entry }))).settings.forward.idle, [
+    'p.yml, line 5: queue_config.max_shards',
+    'p.yml, line 8: metadata_config.send_interval',
+  ]);
+});
+
+test('members that lack an entry are named, also those of an earlier release', () => {
+  const told = (forwardNames?: string[]) => ({ problems: [], alerting: 'unneeded' as const, forwardNames });
+  const { problems } = problemsPage(
+    [],
+    [
+      ['a', told(['central'])],
+      ['b', told([])],
+      ['c', told()],
+    ],
+    [],
+    true,
+  );
+  assert.deepEqual(
+    problems.map(({ nodes, what }) => [nodes, what.split(',')[0]]),
+    [[['b', 'c'], 'The node does not forward to central']],
+  );
+});

@@ -1,0 +1,144 @@
+// A forwarder in virtual time, on a simulated disk, with receivers whose responses a test decides.
+import assert from 'node:assert/strict';
+import { SimClock } from '../../sim/clock.ts';
+import { SimDisk } from '../../sim/disk.ts';
+import { filesOf, type WrittenSample, writtenSamples } from '../../sim/scrape/written.ts';
+import { mib, secondMs } from '../../src/base/index.ts';
+import { type EntryReport, Forwarder } from '../../src/forward/index.ts';
+import { Labels } from '../../src/model/index.ts';
+import { NodeHashes } from '../../src/node/index.ts';
+import { type HttpClient, type HttpClientAnswer, sleep } from '../../src/ports/index.ts';
+import { parseNodeFile } from '../../src/server/config-files/node-file.ts';
+import { encodeWriteRequest, packRequest, unwrapSnappy } from '../../src/wire/index.ts';
+import { oneSample, TestLog } from '../fixtures/server/node.ts';
+
+export const startMs = Date.UTC(2026, 0, 1);
+
+/** Each entry has its name as its host, unless it has a URL. */
+export const forwarding = (entries: Readonly<Record<string, object>>) => ({
+  remote_write: Object.entries(entries).map(([name, entry]) => ({ name, url: `http://${name}`, ...entry })),
+  timbala: { forward: Object.keys(entries).map((name) => ({ name })) },
+});
+
+export const parsedFile = (yaml: string) => parseNodeFile('p.yml', { ...filesOf({ 'p.yml': yaml }), checkTls() {} });
+
+type Response = number | Partial<HttpClientAnswer> | 'hang';
+
+export class ForwardSite {
+  readonly log = new TestLog();
+  readonly files: Record<string, string> = {};
+  /** By host. */
+  readonly accepted = new Map<string, WrittenSample[]>();
+  readonly requests: { readonly atMs: number; readonly samples: readonly WrittenSample[] }[] = [];
+  respond = (_samples: readonly WrittenSample[], _host: string): Response => 204;
+  clock = new SimClock(startMs);
+  disk: SimDisk;
+  forwarder: Forwarder;
+  tenants: readonly string[] = [];
+  #entries: Record<string, object> = {};
+  readonly #memoryBytes: number;
+
+  constructor(entries: Record<string, object> = { central: {} }, disk = new SimDisk(), memoryBytes = 16 * mib) {
+    this.disk = disk;
+    this.#memoryBytes = memoryBytes;
+    this.forwarder = this.#open();
+    this.follow(entries);
+  }
+
+  #open(): Forwarder {
+    const { clock, disk, log } = this;
+    const post: HttpClient['post'] = async (url, _type, body, timeoutMs) => {
+      const [{ host }, samples] = [new URL(url), writtenSamples(unwrapSnappy(body as Uint8Array, 32 * mib))];
+      const given = this.respond(samples, host);
+      this.requests.push({ atMs: clock.nowMs(), samples });
+      if (given === 'hang') return sleep(clock, timeoutMs).then(() => Promise.reject(new Error('no response')));
+      // Requests that are under way together arrive in any order.
+      await sleep(clock, 1 + ((this.requests.length * 7) % 10));
+      if (given === 204) this.accepted.set(host, [...(this.accepted.get(host) ?? []), ...samples]);
+      return { status: typeof given === 'number' ? given : 500, headers: {}, body: '', ...(given as object) };
+    };
+    return new Forwarder({
+      clock,
+      disk,
+      log,
+      client: { post, get: () => assert.fail(), lookUp: () => assert.fail() },
+      files: filesOf(this.files),
+      hashes: new NodeHashes(),
+      userAgent: '',
+      memoryBytes: this.#memoryBytes,
+      onTenants: (tenants) => (this.tenants = tenants),
+    });
+  }
+
+  follow(entries: Record<string, object>, labels: Record<string, string> = {}): void {
+    this.#entries = entries;
+    this.forwarder.follow(parsedFile(JSON.stringify(forwarding(entries))).settings.forward.entries, Labels.of(labels));
+  }
+
+  /** The old process ends with its clock. */
+  restart(disk = this.disk, entries = this.#entries): void {
+    this.clock = new SimClock(this.clock.nowMs());
+    this.disk = disk;
+    this.forwarder = this.#open();
+    this.follow(entries);
+  }
+
+  /** Queues one batch for each list of metrics, at once. */
+  add(
+    lists: readonly (readonly string[])[],
+    { timeMs = this.clock.nowMs(), tenant = 'default', isOfRules = false } = {},
+  ): void {
+    const batchOf = (names: readonly string[]) => {
+      const request = encodeWriteRequest(names.map((name) => oneSample({ job: 'j', __name__: name }, timeMs, 1)));
+      return { tenant, isOfRules, queuedMs: this.clock.nowMs(), packed: packRequest(request) };
+    };
+    this.forwarder.append(lists.map(batchOf));
+  }
+
+  /** Requests that are about to leave do so before the time moves. */
+  async advance(durationMs: number): Promise<void> {
+    await this.clock.advance(0);
+    await this.clock.advance(durationMs);
+  }
+
+  /** Returns the times of the scrapes. */
+  async scrape(count: number, names = ['m'], intervalMs = secondMs): Promise<number[]> {
+    const timesMs: number[] = [];
+    while (timesMs.length < count) {
+      timesMs.push(this.clock.nowMs());
+      this.add([names]);
+      await this.advance(intervalMs);
+    }
+    return timesMs;
+  }
+
+  timesAt(host = 'central', metric = 'm'): number[] {
+    return (this.accepted.get(host) ?? []).flatMap(({ labels, timeMs }) =>
+      labels.metricName === metric ? timeMs : [],
+    );
+  }
+
+  get entry(): EntryReport {
+    return this.forwarder.report().entries[0] ?? assert.fail('there is no entry');
+  }
+
+  /** Only those above 0. */
+  get counts(): Record<string, number> {
+    return Object.fromEntries(Object.entries(this.entry.counts).filter(([, count]) => count > 0));
+  }
+
+  get gapReasons(): string[] {
+    return this.forwarder.report().gaps.map(({ reason }) => reason);
+  }
+
+  /** Asserts that each of these scrapes has arrived, or lies in a gap. Returns those that have not arrived. */
+  missingAmong(timesMs: readonly number[]): number[] {
+    const missing = [...new Set(timesMs).difference(new Set(this.timesAt()))];
+    const { gaps } = this.forwarder.report();
+    assert.deepEqual(
+      missing.filter((timeMs) => !gaps.some(({ fromMs, toMs }) => timeMs >= fromMs && timeMs <= toMs)),
+      [],
+    );
+    return missing;
+  }
+}
