@@ -9,15 +9,15 @@ const page = `## Writes
 
 \`npm run bench -- ingest --scenario='second load'\` (0.1.0, on 1 × Old)
 
-| | Timbala | ÷ Prometheus | ÷ Thanos | ÷ 0.4.0 |
-|---|---|---|---|---|
-| a write <!-- I1 median --> | 9 ms | 9 × | 9 × | 9 × |
+| | Timbala | ÷ Prometheus | ÷ Thanos |
+|---|---|---|---|
+| a write <!-- I1 median --> | 9 ms | 9 × | 9 × |
 
 Text.`;
 const table = present(tablesOf(page)[0], 'a table');
 
 function printed(what: string): string {
-  const figures = new Map(Object.entries({ timbala: 2, before: 4, prometheus: 8 }));
+  const figures = new Map(Object.entries({ timbala: 2, prometheus: 8 }));
   return `ingest, scale 1, seed 1; 2 × New(R), 8 GiB\n\n${ratioTable([...figures.keys()], [{ what, unit: 'ms', figures }])}`;
 }
 
@@ -25,7 +25,7 @@ test('a table gets the figures of its own command, and keeps none of an earlier 
   assert.deepEqual([table.section, ...table.words], ['Writes', 'ingest', '--scenario=second load']);
   const text = filledTable(table, printed('I1 median'), '0.2.0');
   assert.match(text, /load'` \(0\.2\.0, on 2 × New\)\n/);
-  assert.equal(text.split('\n').at(-1), '| a write <!-- I1 median --> | 2.00 ms | 0.250 × | – | 0.500 × |');
+  assert.equal(text.split('\n').at(-1), '| a write <!-- I1 median --> | 2.00 ms | 0.250 × | – |');
   assert.equal(tablesOf(text)[0]?.text, text);
 });
 

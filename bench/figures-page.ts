@@ -28,9 +28,7 @@ export function tablesOf(page: string): FiguresTable[] {
 const cellsOf = (text: string): string[][] =>
   (text.match(/^\|.*/gm) ?? []).map((line) => line.split(/\s*(?<!\\)\|\s*/).slice(1, -1));
 
-/** A column such as "÷ 0.4.0" is that of `--before`. */
-const printedColumnOf = (title: string): string =>
-  `timbala / ${/^÷ \d/.test(title) ? 'before' : title.slice(2).toLowerCase()}`;
+const printedColumnOf = (title: string): string => `timbala / ${title.slice(2).toLowerCase()}`;
 
 /** The new text of a table. A peer that did not run gets a dash. Throws if `printed` lacks a row. */
 export function filledTable({ text, section }: FiguresTable, printed: string, version: string): string {

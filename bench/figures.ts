@@ -13,14 +13,13 @@ const { version } = JSON.parse(read(join(repositoryRoot, 'package.json'))) as { 
 
 const { values: flags, positionals: wanted } = parseArgs({
   allowPositionals: true,
-  options: { before: { type: 'string' }, from: { type: 'string' }, help: { type: 'boolean' } },
+  options: { from: { type: 'string' }, help: { type: 'boolean' } },
 });
 const tables = tablesOf(read(pagePath));
 const sections = new Set(['all', ...tables.map(({ section }) => section)]);
 if (wanted.length === 0 || wanted.some((name) => !sections.has(name))) {
   console.error(`usage: npm run figures -- SECTION… [options]
-  --before=DIRECTORY  a checkout of the release that a table compares with
-  --from=FILE         what the section's benchmark has printed; it is then not run
+  --from=FILE  what the section's benchmark has printed; it is then not run
 sections: ${[...sections].map((name) => `'${name}'`).join(', ')}`);
   process.exit(flags.help ? 0 : 2);
 }
@@ -36,8 +35,7 @@ const measure = (words: readonly string[]): string =>
   );
 
 for (const table of tables.filter(({ section }) => wanted.includes('all') || wanted.includes(section))) {
-  const before = flags.before && /÷ \d/.test(table.text) ? [`--before=${flags.before}`] : [];
-  const printed = flags.from ? read(flags.from) : measure([...table.words, ...before]);
+  const printed = flags.from ? read(flags.from) : measure(table.words);
   if (!flags.from) console.log(printed);
   writeFileSync(
     pagePath,
