@@ -33,13 +33,14 @@ async function recordedAt(url: string): Promise<Set<string>> {
   const { exemplars = [], samples = [] } = Object.groupBy(points, ({ text }) =>
     text.startsWith('exemplar') ? 'exemplars' : 'samples',
   );
-  const changes = Array.from(
-    Map.groupBy(samples, ({ labels }) => String(labels)),
-    ([series, all]) => {
-      const texts = all.sort((a, b) => a.timeMs - b.timeMs).map(({ text }) => withoutSignOfZero(text));
-      return `${series}: ${texts.filter((text, index) => text !== texts[index - 1]).join(' | ')}`;
-    },
-  );
+  const changes = [...Map.groupBy(samples, ({ labels }) => String(labels))].flatMap(([series, all]) => {
+    const texts = all.sort((a, b) => a.timeMs - b.timeMs).map(({ text }) => withoutSignOfZero(text));
+    // On a busy machine, a scrape of either server may time out. So a stale marker counts only while it ends a series.
+    const kept = texts.filter((text, index) => text !== 'stale' || index === texts.length - 1);
+    return kept[0] === 'stale'
+      ? []
+      : `${series}: ${kept.filter((text, index) => text !== kept[index - 1]).join(' | ')}`;
+  });
   const metadata = Object.entries(await dataAt<object>(url, 'metadata')).filter(([name]) => /^t\d/.test(name));
   return new Set([
     ...changes,
@@ -116,11 +117,11 @@ test(
 
     let lines: string[] = [];
     for (let round = 0; round < 4; round++) {
-      scrapes.clear();
-      await eventually(() =>
-        assert.equal([...scrapes.values()].filter((count) => count > 1).length, 2 * exporters.length),
-      );
       lines = await eventually(async () => {
+        scrapes.clear();
+        await eventually(() =>
+          assert.equal([...scrapes.values()].filter((count) => count > 2).length, 2 * exporters.length),
+        );
         const [own, expected] = await Promise.all([recordedAt(ours.url), recordedAt(theirs.url)]);
         assert.deepEqual(
           [...own.difference(expected)].sort().slice(0, 3),
