@@ -6,6 +6,7 @@
 //
 // entry  {key u64, id u32, 4 bytes}
 import { writeRefs } from './generation';
+import { checkSort } from './host';
 import { NEWEST_NAME } from './layout';
 import {
   PAIR_FIRST,
@@ -28,6 +29,18 @@ const INSERTION_SORT_MAX: u32 = 16;
 export const BY_NAME: u32 = 0;
 export const BY_VALUE: u32 = 1;
 const BY_SERIES: u32 = 2;
+
+const ENTRIES_PER_CHECK: u32 = 4096;
+/** Each thread has an instance of the kernel, and thus a count of its own. */
+let uncheckedCount: u32 = 0;
+
+/** Precedes a pass over so many entries, so that a query can end in the middle of its sort. */
+export function beginPass(count: u32): void {
+  uncheckedCount += count;
+  if (uncheckedCount < ENTRIES_PER_CHECK) return;
+  uncheckedCount = 0;
+  checkSort();
+}
 
 export function entryAt(entries: usize, index: u32): usize {
   return entries + <usize>index * ENTRY_BYTES;
@@ -96,6 +109,7 @@ function keyOf(kind: u32, id: u32, depth: u32, ranks: usize): u64 {
 /** Sorts the entries [low, high). Their keys above `depth` are equal. */
 export function sortGroup(kind: u32, entries: usize, low: u32, high: u32, depth: u32, ranks: usize): void {
   while (high - low > 1) {
+    beginPass(high - low);
     let more = false;
     for (let i = low; i < high; i++) {
       const entry = entryAt(entries, i);
@@ -163,6 +177,7 @@ function keyAt(entries: usize, index: u32): u64 {
 
 function quickSort(entries: usize, low: u32, high: u32, depthMax: u32): void {
   while (high - low > INSERTION_SORT_MAX) {
+    beginPass(high - low);
     if (depthMax == 0) {
       heapSort(entries, low, high);
       return;

@@ -3,7 +3,7 @@
 // so on. A series is thus read once for each pair and not for each comparison; reading it usually misses the processor's cache.
 //
 // entry  as in order.ts: the id is that of a pair, and the last four bytes are the reference
-import { BY_NAME, BY_VALUE, ENTRY_ID, entryAt, sortGroup, swap } from './order';
+import { beginPass, BY_NAME, BY_VALUE, ENTRY_ID, entryAt, sortGroup, swap } from './order';
 import { PAIR_NAME, pairAt, SERIES_LABELS_COUNT, SERIES_PAIRS, seriesAt } from './entries';
 
 const ENTRY_REF: usize = 12;
@@ -26,6 +26,7 @@ function nameOf(entries: usize, index: u32): u32 {
 /** Sorts the entries [low, high), whose series have the same pairs before `place`. */
 function sortFrom(place: u32, entries: usize, low: u32, high: u32): void {
   if (high - low < 2) return;
+  beginPass(high - low);
   for (let i = low; i < high; i++) {
     const series = seriesAt(load<u32>(entryAt(entries, i), ENTRY_REF));
     // A series that ends here comes first.

@@ -60,7 +60,7 @@ export interface ApiView extends SeriesView {
   ruleReports(): Promise<GatheredReports>;
   tsdbStatus(rowsMax: number, check: () => void): Promise<TsdbStatus>;
   /** The parts of this node, sorted by time. */
-  parts(): Promise<readonly PartEntry[]>;
+  parts(check: () => void): Promise<readonly PartEntry[]>;
 }
 
 export interface QueryContext {

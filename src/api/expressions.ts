@@ -40,8 +40,10 @@ export async function answerTsdb(context: QueryContext, call: ApiCall): Promise<
 }
 
 /** Lists the parts, which correspond to Prometheus's blocks. */
-export async function answerTsdbBlocks(context: QueryContext): Promise<AnswerChunks> {
-  const blocks = (await context.view.parts()).map(({ id, level, minTimeMs, maxTimeMs, samplesCount, seriesCount }) => ({
+export async function answerTsdbBlocks(context: QueryContext, call: ApiCall): Promise<AnswerChunks> {
+  const control = call.control(undefined);
+  const parts = await context.view.parts(() => control.check());
+  const blocks = parts.map(({ id, level, minTimeMs, maxTimeMs, samplesCount, seriesCount }) => ({
     ulid: ulidOf(id),
     minTime: minTimeMs,
     // Exclusive, as in Prometheus.

@@ -91,7 +91,7 @@ function withLabels(found: LatestSample[], added: Labels, check: Check): LatestS
     ...each,
     labels: Labels.of([...added.entries(), ...each.labels.entries()]),
   });
-  const oldestFirst = mapChecked(found, label, check).sort((a, b) => a.timeMs - b.timeMs);
+  const oldestFirst = sortChecked(mapChecked(found, label, check), (a, b) => a.timeMs - b.timeMs, check);
   return [...new Map(mapChecked(oldestFirst, (each) => [each.labels.key(), each] as const, check)).values()];
 }
 

@@ -6,7 +6,7 @@
 //
 // A list from the storage also has *columns*: they read one label of its series, and decode none of the others. Unlike facts, they belong
 // to one query. They throw if that query must stop.
-import { present } from '../base/index.ts';
+import { type Check, present, sortChecked } from '../base/index.ts';
 import { Labels } from './labels.ts';
 
 /** Memory of a fact besides its contents. */
@@ -103,10 +103,10 @@ export function pickedList<Series extends Labelled>(
 }
 
 /** The series in the order of their labels. */
-export function sortedList<Series extends Labelled>(from: readonly Series[]): Series[] {
+export function sortedList<Series extends Labelled>(from: readonly Series[], check: Check): Series[] {
   return pickedList(from, 'sorted', () => {
     const all = from.map(({ labels }) => labels);
-    return [...all.keys()].sort((a, b) => Labels.compare(all[a] as Labels, all[b] as Labels));
+    return sortChecked([...all.keys()], (a, b) => Labels.compare(all[a] as Labels, all[b] as Labels), check);
   });
 }
 

@@ -1,7 +1,7 @@
 // An instance of the head kernel over shared memory (kernels/head), and the scratch regions of its bindings. A binding
 // may use JavaScript views only within a scratch region that it took itself, or within the first 256 KiB. If another
 // thread has grown the memory, the views of this thread may still be too short.
-import { TimbalaError } from '../base/index.ts';
+import { type Check, noCheck, TimbalaError } from '../base/index.ts';
 import { type GenerationStats, type GenerationSums, type HeadStats, sumGroupsCount } from './head-contract.ts';
 
 /**
@@ -144,6 +144,7 @@ export class ScratchFull extends TimbalaError {}
 export class HeadKernel {
   readonly memory: WebAssembly.Memory;
   readonly exports: HeadExports;
+  #checkSort = noCheck;
   #buffer: ArrayBufferLike | undefined;
   #bytes: Uint8Array = new Uint8Array(0);
   #words: Uint32Array = new Uint32Array(0);
@@ -154,7 +155,10 @@ export class HeadKernel {
 
   constructor(module: WebAssembly.Module, memory: WebAssembly.Memory) {
     this.memory = memory;
-    const instance = new WebAssembly.Instance(module, { env: { memory } });
+    const instance = new WebAssembly.Instance(module, {
+      env: { memory },
+      host: { checkSort: () => this.#checkSort() },
+    });
     // Tests call every export, so HeadExports matches the compiled kernel.
     this.exports = instance.exports as unknown as HeadExports;
     this.#mapWords = new Uint32Array(memory.buffer, 0, extentBytes / 4);
@@ -163,6 +167,16 @@ export class HeadKernel {
 
   run({ name, first, second }: HeadCall): void {
     this.exports[name](first, second);
+  }
+
+  /** Calls `check` now and then, which can end the sort. */
+  sortSelection(refs: number, count: number, entries: number, check: Check): void {
+    this.#checkSort = check;
+    try {
+      this.exports.sortSelection(refs, count, entries);
+    } finally {
+      this.#checkSort = noCheck;
+    }
   }
 
   #refresh(): void {

@@ -2,7 +2,7 @@
 // can be read while the writer adds to it. An active generation can be read up to the limits of a frame
 // (Head.outlineSeries), a frozen one completely. A reader and its scratch memory belong to one thread; `close` frees
 // the scratch.
-import { assert, kib } from '../base/index.ts';
+import { assert, kib, noCheck } from '../base/index.ts';
 import { ChunkReader, HeadFrame } from './head-chunks.ts';
 import type { FoundBody, GenerationStats, GenerationSums, HeadStats, OnLosers, SampleSink } from './head-contract.ts';
 import {
@@ -278,12 +278,12 @@ export class HeadReader {
   }
 
   /** A copy of some registered references, in the order of Labels.compare. Throws HEAD_MEMORY_FULL. */
-  inLabelOrder(refs: Uint32Array): Uint32Array<ArrayBuffer> {
+  inLabelOrder(refs: Uint32Array, check = noCheck): Uint32Array<ArrayBuffer> {
     const region = this.#kernel.takeScratch(refs.length * sortEntryBytes + refs.byteLength);
     try {
       const address = region.address + refs.length * sortEntryBytes;
       this.#kernel.words.set(refs, address / 4);
-      this.#kernel.exports.sortSelection(address, refs.length, region.address);
+      this.#kernel.sortSelection(address, refs.length, region.address, check);
       return this.#kernel.words.slice(address / 4, address / 4 + refs.length);
     } finally {
       this.#kernel.releaseScratch(region);

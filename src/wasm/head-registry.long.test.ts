@@ -121,7 +121,7 @@ test('sortedRefs and inLabelOrder have the same order as Labels.compare', () => 
   );
 });
 
-test('long values with long common prefixes are sorted correctly and quickly', () => {
+test('long values with long common prefixes are sorted correctly and quickly, also after a sort that was ended', () => {
   const { head, reader } = createHead();
   const random = testRandom(9);
   const values = Array.from({ length: 3000 }, (_, i) => 'x'.repeat(i % 300) + random.uint32().toString(36));
@@ -137,6 +137,11 @@ test('long values with long common prefixes are sorted correctly and quickly', (
   head.append(slot);
   head.freezeGeneration(slot);
   const expected = series.map((_, i) => i).sort((a, b) => Labels.compare(series[a] as Labels, series[b] as Labels));
+  let checksLeft = 5;
+  assert.throws(
+    () => reader.inLabelOrder(Uint32Array.from(series.keys()), () => assert.ok(--checksLeft, 'ended')),
+    /ended/,
+  );
   assert.deepEqual(Array.from(reader.sortedRefs(slot)), expected);
   assert.deepEqual(Array.from(reader.inLabelOrder(Uint32Array.from(expected).sort())), expected);
 });

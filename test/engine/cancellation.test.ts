@@ -1,10 +1,11 @@
 // Each search of the storage stops in the middle when its query does, and leaves nothing half done in a cache.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { columnOf, fingerprintsOf, Matcher } from '../../src/model/index.ts';
+import { noCheck } from '../../src/base/index.ts';
+import { columnOf, fingerprintsOf, Matcher, sortedList } from '../../src/model/index.ts';
 import { LimitedQueryControl } from '../../src/promql/index.ts';
 import type { ReadControl, ReadSession } from '../../src/storage/index.ts';
-import { allPods, inSession, openPods } from './pods.ts';
+import { allPods, inSession, openPods, pods } from './pods.ts';
 
 class CountingMatcher extends Matcher {
   testsCount = 0;
@@ -80,4 +81,19 @@ for (const place of ['the head', 'a part'] as const) {
 test('the status of the head can be ended', async () => {
   const { clock, storage } = await openPods('the head');
   await assert.rejects(clock.runUntil(storage.reader.tsdbStatus(10, () => assert.fail('ended'))), /ended/);
+});
+
+test('the list of data files can be ended, and is right afterwards', async () => {
+  const { clock, storage } = await openPods('a part');
+  await assert.rejects(clock.runUntil(storage.reader.countedParts(() => assert.fail('ended'))), /ended/);
+  const parts = await clock.runUntil(storage.reader.countedParts(noCheck));
+  assert.equal(
+    parts.reduce((sum, { seriesCount }) => sum + seriesCount, 0),
+    pods.length,
+  );
+});
+
+test('sorting series whose labels are already decoded can be ended', () => {
+  const series = pods.map((labels) => ({ labels }));
+  assert.throws(() => sortedList(series, () => assert.fail('ended')), /ended/);
 });

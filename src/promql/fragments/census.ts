@@ -3,7 +3,7 @@
 //
 // One series of a query may be *scattered* over several stored ones, which have different owners: one for each server of a pair, and for
 // the floats and the histograms of each. The labels in which they differ are their *variant*. A hash of the other labels is their *id*.
-import { ByteReader, ByteWriter } from '../../base/index.ts';
+import { ByteReader, ByteWriter, noCheck, throttled } from '../../base/index.ts';
 import type { Labels } from '../../model/index.ts';
 import { type Coverage, worseOf } from '../pairs/coverage.ts';
 import { corrupt, readIds, readLabels, readList, writeIds, writeLabels, writeList } from './fields.ts';
@@ -48,12 +48,20 @@ export function intervalClassOf({ coverage }: Cohort): number {
 }
 
 /** One cohort for each variant and class of intervals, with the worst coverage and the sum of the ids. Equal sums mean the same series. */
-export function summaryOf(cohorts: readonly Cohort[]): Cohort[] {
-  const groups = Map.groupBy(cohorts, (cohort) => `${intervalClassOf(cohort)} ${cohort.variant.key()}`);
+export function summaryOf(cohorts: readonly Cohort[], check = noCheck): Cohort[] {
+  const tick = throttled(check);
+  const groups = Map.groupBy(cohorts, (cohort) => {
+    tick();
+    return `${intervalClassOf(cohort)} ${cohort.variant.key()}`;
+  });
+  const add = (sum: bigint, id: bigint): bigint => {
+    tick();
+    return BigInt.asUintN(64, sum + id);
+  };
   return Array.from(groups.values(), (alike) => ({
     variant: (alike[0] as Cohort).variant,
     coverage: alike.map(({ coverage }) => coverage).reduce(worseOf),
-    ids: [alike.flatMap(({ ids }) => ids).reduce((sum, id) => BigInt.asUintN(64, sum + id), 0n)],
+    ids: [alike.reduce((sum, { ids }) => ids.reduce(add, sum), 0n)],
   }));
 }
 
@@ -69,7 +77,8 @@ export function encodeCensus(cohorts: readonly Cohort[]): Uint8Array<ArrayBuffer
 }
 
 /** Throws FRAGMENT_CORRUPT, DECODE_… and LABELS_CORRUPT. */
-export function decodeCensus(bytes: Uint8Array): Cohort[] {
+export function decodeCensus(bytes: Uint8Array, check = noCheck): Cohort[] {
+  const tick = throttled(check);
   const reader = new ByteReader(bytes);
   const found = reader.u8();
   if (found !== version) throw corrupt(`a census of version ${found}`);
@@ -79,7 +88,7 @@ export function decodeCensus(bytes: Uint8Array): Cohort[] {
       keyof Coverage,
       number
     >,
-    ids: readIds(reader),
+    ids: readIds(reader, tick),
   }));
   if (reader.remaining > 0) throw corrupt(`${reader.remaining} bytes behind the census`);
   return cohorts;

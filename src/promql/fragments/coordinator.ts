@@ -107,12 +107,12 @@ export class FragmentCoordinator {
       const answer = await this.#ask({ ...request, task }, wider, counted);
       if (!answer) return undefined;
       for (const { length } of answer.frames) counted.addBytes(choosingBytes * length);
-      const cohorts = answer.frames.flatMap(decodeCensus);
-      const forAll = leadsOfSummaries(cohorts, replicaLabels);
+      const check = (): void => control.check();
+      const cohorts = answer.frames.flatMap((frame) => decodeCensus(frame, check));
+      const forAll = leadsOfSummaries(cohorts, replicaLabels, check);
       const isPlain = cohorts.every(({ variant }) => variant.size === 0);
       censuses.set(keyOf(request), isPlain ? undefined : forAll ? 'summary' : 'list');
-      const leads =
-        forAll ?? (task === 'list' ? leadsOfLists(cohorts, replicaLabels, () => control.check()) : undefined);
+      const leads = forAll ?? (task === 'list' ? leadsOfLists(cohorts, replicaLabels, check) : undefined);
       const { first, end } = stepsWithin(wider, answer.fromMs, answer.toMs);
       const steps = { startMs: reach.startMs + first * reach.stepMs, stepsCount: end - first };
       return leads && first < end ? { leads, reach: { ...reach, ...steps } } : undefined;

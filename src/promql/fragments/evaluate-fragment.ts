@@ -69,7 +69,7 @@ export async function evaluateFragment(
   const series = new ShareSeries(own, new ReplicaLabels(request.replicaLabels), matchers);
   if (task === 'summary' || task === 'list') {
     const cohorts = await series.census({ matchers, startMs: range.fromMs, endMs: range.toMs }, control, pause);
-    return encodeCensus(task === 'summary' ? summaryOf(cohorts) : cohorts);
+    return encodeCensus(task === 'summary' ? summaryOf(cohorts, () => control.check()) : cohorts);
   }
   const select: SeriesSelector = (asked, counted) =>
     typeof task === 'object' ? series.led(task, asked, counted, pause) : series[task ?? 'plain'](asked, counted);

@@ -1,5 +1,5 @@
 // The fields that requests, censuses and fragments share (docs/formats/fragments.md).
-import { type ByteReader, type ByteWriter, TimbalaError } from '../../base/index.ts';
+import { type ByteReader, type ByteWriter, noCheck, TimbalaError } from '../../base/index.ts';
 import { decodeLabels, encodeLabels, type Labels } from '../../model/index.ts';
 
 export function writeLabels(writer: ByteWriter, labels: Labels): void {
@@ -17,9 +17,13 @@ export function writeIds(writer: ByteWriter, ids: readonly bigint[]): void {
   writer.bytes(new Uint8Array(BigUint64Array.from(ids).buffer));
 }
 
-export function readIds(reader: ByteReader): bigint[] {
+/** Calls `tick` for each id. */
+export function readIds(reader: ByteReader, tick = noCheck): bigint[] {
   // A copy, because the bytes are not aligned.
-  return [...new BigUint64Array(new Uint8Array(reader.bytes(8 * reader.uvarint())).buffer)];
+  return Array.from(new BigUint64Array(new Uint8Array(reader.bytes(8 * reader.uvarint())).buffer), (id) => {
+    tick();
+    return id;
+  });
 }
 
 export function writeList<T>(writer: ByteWriter, items: readonly T[], write: (item: T) => void): void {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { hourMs, minuteMs, secondMs } from '../../base/index.ts';
 import { companionOf, Labels } from '../../model/index.ts';
 import { ReplicaLabels } from '../pairs/replica-labels.ts';
-import { type Cohort, summaryOf } from './census.ts';
+import { type Cohort, decodeCensus, encodeCensus, summaryOf } from './census.ts';
 import { type Leads, leadsOfLists, leadsOfSummaries } from './leads.ts';
 
 const replica = new ReplicaLabels();
@@ -16,7 +16,11 @@ function cohort(variant: Labels, ids: readonly number[], intervalMs = 15 * secon
   return { variant, ids: ids.map(BigInt), coverage: { ...spans, gapMaxMs, intervalMinMs: intervalMs } };
 }
 
-const ofSummaries = (...nodes: Cohort[][]): Leads | undefined => leadsOfSummaries(nodes.flatMap(summaryOf), replica);
+const ofSummaries = (...nodes: Cohort[][]): Leads | undefined =>
+  leadsOfSummaries(
+    nodes.flatMap((cohorts) => summaryOf(cohorts)),
+    replica,
+  );
 
 test('summaries are enough if both servers have the same series, on whatever nodes and at whatever intervals', () => {
   const found = ofSummaries(
@@ -58,4 +62,15 @@ test('lists give each series its own lead, or none', () => {
 test('if most series have no lead, all are read as samples', () => {
   const cohorts = [cohort(a, [1]), cohort(a, [2, 3], 15 * secondMs, minuteMs), cohort(b, [1, 2, 3])];
   assert.equal(leadsOfLists(cohorts, replica), undefined);
+});
+
+const end = (): never => assert.fail('ended');
+
+test('each loop over a census ends with its query, whether the cohorts are large or many', () => {
+  const ids = Array.from({ length: 3000 }, (_, id) => id);
+  for (const cohorts of [[cohort(a, ids)], ids.map((id) => cohort(a, [id]))]) {
+    assert.throws(() => decodeCensus(encodeCensus(cohorts), end), /ended/);
+    assert.throws(() => leadsOfSummaries(cohorts, replica, end), /ended/);
+    assert.throws(() => leadsOfLists(cohorts, replica, end), /ended/);
+  }
 });

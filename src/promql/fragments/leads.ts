@@ -19,10 +19,15 @@ export interface Leads {
 const plain = Labels.of({});
 
 /** `cohorts`: the summaries or lists of all nodes. Undefined unless all variants have the same series, and the first leads them all. */
-export function leadsOfSummaries(cohorts: readonly Cohort[], replica: ReplicaLabels): Leads | undefined {
-  const variantsCount = new Set(cohorts.map(({ variant }) => variant.key())).size;
+export function leadsOfSummaries(
+  cohorts: readonly Cohort[],
+  replica: ReplicaLabels,
+  check = noCheck,
+): Leads | undefined {
+  const summary = summaryOf(cohorts, check);
+  const variantsCount = new Set(summary.map(({ variant }) => variant.key())).size;
   let usual: Labels | undefined = plain;
-  for (const variants of Map.groupBy(summaryOf(cohorts), intervalClassOf).values()) {
+  for (const variants of Map.groupBy(summary, intervalClassOf).values()) {
     const areSame = variants.length === variantsCount && new Set(variants.map(({ ids }) => ids[0])).size === 1;
     usual = areSame ? leadOf(variants, replica) : undefined;
     if (!usual) return undefined;

@@ -63,7 +63,11 @@ export class ShareSeries {
     const variant = factOf(stored, `the variant by ${this.#hidden.join()}`, () => this.#onlyVariantOf(stored));
     if (!variant) throw scattered();
     this.#name(variant);
-    return withRollups(uniteKinds(stored, refuseLack), request, control);
+    return withRollups(
+      uniteKinds(stored, refuseLack, () => control.check()),
+      request,
+      control,
+    );
   }
 
   #onlyVariantOf(stored: readonly SelectedSeries[]): Labels | undefined {
@@ -82,9 +86,10 @@ export class ShareSeries {
     control: QueryControl,
     pause: Pause,
   ): Promise<readonly SelectedSeries[]> {
-    const led = uniteKinds(await this.#leading(await this.#select(request, control), leads, pause), refuseLack);
+    const check = (): void => control.check();
+    const led = uniteKinds(await this.#leading(await this.#select(request, control), leads, pause), refuseLack, check);
     const shown = led.map((series) => new LedSeries(series, this.#hidden));
-    return withRollups(sortedList(listWithout(led, shown, this.#hidden)), request, control);
+    return withRollups(sortedList(listWithout(led, shown, this.#hidden), check), request, control);
   }
 
   async #leading(stored: readonly SelectedSeries[], leads: Leads, pause: Pause): Promise<SelectedSeries[]> {

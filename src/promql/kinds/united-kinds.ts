@@ -1,6 +1,13 @@
 // Shows queries one series for the floats, the histograms and the start timestamps of a metric. The storage keeps histograms and start
 // timestamps under companions of the series (model/companions.ts). Queries never see the companions.
-import { addPartition, partitionsBytes, partitionsCount, sortChecked, throttled } from '../../base/index.ts';
+import {
+  addPartition,
+  type Check,
+  partitionsBytes,
+  partitionsCount,
+  sortChecked,
+  throttled,
+} from '../../base/index.ts';
 import {
   derivedList,
   factOf,
@@ -70,7 +77,7 @@ export class KindsQueryable implements Queryable {
 
   async select(requests: readonly SelectRequest[], control: QueryControl): Promise<Selection[]> {
     const selections = await this.#stored.select(requests.map(samplesOf), control);
-    return selections.map(({ series }) => ({ series: uniteKinds(series, this.#onLack) }));
+    return selections.map(({ series }) => ({ series: uniteKinds(series, this.#onLack, () => control.check()) }));
   }
 
   async series(request: LabelRequest, control: QueryControl): Promise<Labels[]> {
@@ -192,7 +199,7 @@ type Kinds<Stored> = Readonly<Record<'floats' | 'histograms' | 'starts', Stored 
 const kindsBytes = 56;
 
 /** Indexes into `series`, in the order of the labels that readers see. Empty if there is no companion. */
-function findKinds(series: readonly SelectedSeries[]): Kinds<number>[] {
+function findKinds(series: readonly SelectedSeries[], check: Check): Kinds<number>[] {
   if (!someHave(series, [valueKindLabel])) return [];
   const byKey = new Map<string, { readonly labels: Labels; floats?: number; histograms?: number; starts?: number }>();
   for (const [index, each] of series.entries()) {
@@ -202,9 +209,9 @@ function findKinds(series: readonly SelectedSeries[]): Kinds<number>[] {
     const kind = kindOf(each.labels);
     kinds[kind === undefined ? 'floats' : kind === 'start' ? 'starts' : 'histograms'] = index;
   }
-  return [...byKey.values()]
-    .sort((a, b) => Labels.compare(a.labels, b.labels))
-    .map(({ floats, histograms, starts }) => ({ floats, histograms, starts }));
+  return sortChecked([...byKey.values()], (a, b) => Labels.compare(a.labels, b.labels), check).map(
+    ({ floats, histograms, starts }) => ({ floats, histograms, starts }),
+  );
 }
 
 /** What the series of a selection share. */
@@ -243,11 +250,11 @@ class SeriesOfKinds implements SelectedSeries {
 }
 
 /** Sorted, if the stored series are. */
-export function uniteKinds(series: readonly SelectedSeries[], onLack: OnLack): readonly SelectedSeries[] {
+export function uniteKinds(series: readonly SelectedSeries[], onLack: OnLack, check: Check): readonly SelectedSeries[] {
   const found = factOf(
     series,
     'kinds',
-    () => findKinds(series),
+    () => findKinds(series, check),
     ({ length }) => kindsBytes * length,
   );
   if (found.length === 0) return series;

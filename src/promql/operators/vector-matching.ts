@@ -64,7 +64,8 @@ export class VectorMatchingOperator implements VectorOperator {
     const ahead = new GroupEvaluator(node.matching, this.#sides, this.#combine, labelsOf, stepsCount, evaluation);
     const [simple, others] = partition(groups, (group) => isSimple(group, node.matching, labelsOf));
     // As in Prometheus, results are in the order of the "many" side.
-    const results = [...simple.flatMap(pairs), ...ahead.evaluate(others)].sort((a, b) => a.manyIndex - b.manyIndex);
+    const results = [...simple.flatMap(pairs), ...ahead.evaluate(others)];
+    results.sort(checking(evaluation.control, (a, b) => a.manyIndex - b.manyIndex));
     this.#results = results;
     this.#readUnmatched(results);
     const isTelling = evaluation.mayHaveHistograms || isTrim(node.operator);

@@ -3,7 +3,7 @@
 //
 // A reader of one tenant does not see the label, and gets the answers of a storage that has this tenant alone. A reader of several sees it,
 // because equal series would collide.
-import { mapChecked } from '../../base/index.ts';
+import { type Check, mapChecked, sortChecked } from '../../base/index.ts';
 import {
   columnOf,
   defaultTenant,
@@ -63,17 +63,17 @@ export function selectOfTenants(stored: Pick<Queryable, 'select'>, tenants: Tena
     const scoped = requests.map((request) => ({ ...request, matchers: ofTenants(request.matchers, tenants) }));
     const selections = await stored.select(scoped, control);
     if (hiddenOf(tenants) === undefined) return selections;
-    return selections.map(({ series }) => ({ series: shownSeries(series) }));
+    return selections.map(({ series }) => ({ series: shownSeries(series, () => control.check()) }));
   };
 }
 
-function shownSeries(stored: readonly SelectedSeries[]): SelectedSeries[] {
+function shownSeries(stored: readonly SelectedSeries[], check: Check): SelectedSeries[] {
   const shown = listWithout(
     stored,
     stored.map((each) => new ShownSeries(each)),
     [tenantLabel],
   );
-  return factOf(stored, 'in order without the tenant', () => keepsOrder(stored)) ? shown : sortedList(shown);
+  return factOf(stored, 'in order without the tenant', () => keepsOrder(stored)) ? shown : sortedList(shown, check);
 }
 
 /**
@@ -105,8 +105,10 @@ export function seriesOfTenants(stored: StoredSeries, tenants: Tenants): StoredS
   if (hidden === undefined) return all;
   return {
     ...all,
-    series: async (request, control) =>
-      mapChecked(await all.series(request, control), withoutTenant, () => control.check()).sort(Labels.compare),
+    series: async (request, control) => {
+      const check = (): void => control.check();
+      return sortChecked(mapChecked(await all.series(request, control), withoutTenant, check), Labels.compare, check);
+    },
     labelNames: async ({ limit, ...request }, control) => {
       const names = await all.labelNames({ ...request, limit: limit && limit + 1 }, control);
       return names.filter((name) => name !== tenantLabel);

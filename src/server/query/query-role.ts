@@ -343,7 +343,7 @@ class QueryRole {
         metadataOf: (metrics) => this.#main.call('metadataOf', { metrics, tenants }),
         ruleReports: () => this.#main.call('ruleReports', undefined),
         tsdbStatus: (rowsMax, check) => this.#reader.tsdbStatus(rowsMax, check),
-        parts: () => this.#reader.countedParts(),
+        parts: (check) => this.#reader.countedParts(check),
       },
     };
   }

@@ -1,5 +1,5 @@
 // How a thread reads the storage. Each query runs in a session (session.ts) with a consistent snapshot.
-import { noCheck, RpcPeer, type Served } from '../../base/index.ts';
+import { type Check, noCheck, RpcPeer, type Served } from '../../base/index.ts';
 import type { TsdbStatus } from '../contracts.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { isPartDamage, type Part } from '../part/index.ts';
@@ -54,13 +54,14 @@ export class Reader extends OpenStore {
   }
 
   /** The parts in the newest catalog. Companions count as no series, except in a part that cannot be read. */
-  async countedParts(): Promise<PartEntry[]> {
+  async countedParts(check: Check): Promise<PartEntry[]> {
     const catalog = await this.enterCatalog(0);
     try {
       const counted: PartEntry[] = [];
       for (const entry of catalog.parts) {
         await this.breathe();
-        counted.push({ ...entry, seriesCount: this.#seriesCountOf(entry) });
+        check();
+        counted.push({ ...entry, seriesCount: this.#seriesCountOf(entry, check) });
       }
       return counted;
     } finally {
@@ -68,10 +69,10 @@ export class Reader extends OpenStore {
     }
   }
 
-  #seriesCountOf(entry: PartEntry): number {
+  #seriesCountOf(entry: PartEntry, check: Check): number {
     try {
       const part = this.part(entry);
-      if (!this.#seriesCounts.has(part)) this.#seriesCounts.set(part, seriesCountOfPart(part));
+      if (!this.#seriesCounts.has(part)) this.#seriesCounts.set(part, seriesCountOfPart(part, check));
       return this.#seriesCounts.get(part) as number;
     } catch (error) {
       if (!isPartDamage(error)) throw error;

@@ -78,10 +78,7 @@ async function orderedMembers(
   });
   // The result has at least this many series. A query that is too large can therefore fail before anything is sorted or read.
   control.addBytes(labelsBytesUsual * longest([...members, ...heads.map(({ refs }) => refs)]));
-  for (const { reader, refs } of heads) {
-    check();
-    members.push(reader.inLabelOrder(refs));
-  }
+  for (const { reader, refs } of heads) members.push(reader.inLabelOrder(refs, check));
   return members;
 }
 

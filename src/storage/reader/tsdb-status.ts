@@ -1,5 +1,5 @@
 // Cardinality figures of the head, as in Prometheus's /api/v1/status/tsdb, and the series of a part. Companions count as no series.
-import { type Check, throttled, utf8Text } from '../../base/index.ts';
+import { type Check, mapChecked, throttled, utf8Text } from '../../base/index.ts';
 import { Matcher, metricNameLabel, nameMatcher, valueKindLabel } from '../../model/index.ts';
 import type { HeadReader } from '../../wasm/index.ts';
 import type { CardinalityRow, TsdbStatus } from '../contracts.ts';
@@ -118,11 +118,13 @@ const floats = new Matcher(valueKindLabel, '=', '');
 const histograms = new Matcher(valueKindLabel, '=', 'histogram');
 
 /** Throws PART_CORRUPT. */
-export function seriesCountOfPart(part: Part): number {
-  let count = part.meta.seriesCount - part.select([new Matcher(valueKindLabel, '=~', 'start|exemplar')]).length;
-  for (const metric of part.labelValues(metricNameLabel, [histograms])) {
+export function seriesCountOfPart(part: Part, check: Check): number {
+  const select = (...matchers: Matcher[]): Uint32Array => part.select(matchers, undefined, check);
+  let count = part.meta.seriesCount - select(new Matcher(valueKindLabel, '=~', 'start|exemplar')).length;
+  for (const metric of part.labelValues(metricNameLabel, [histograms], undefined, undefined, check)) {
+    check();
     const keysOf = (kind: Matcher): string[] =>
-      Array.from(part.select([nameMatcher(metric), kind]), (at) => part.labels(at).without(valueKindLabel).key());
+      mapChecked(select(nameMatcher(metric), kind), (at) => part.labels(at).without(valueKindLabel).key(), check);
     // Mostly the stale markers of histograms.
     const withFloats = new Set(keysOf(floats));
     if (withFloats.size > 0) count -= keysOf(histograms).filter((key) => withFloats.has(key)).length;
