@@ -50,7 +50,7 @@ export interface EntryReport extends Readonly<Pick<EntryCursor, 'name' | 'tenant
 interface SendAttempt extends EntryTerms {
   readonly cache: OutgoingCache;
   readonly receiver: RemoteReceiver;
-  readonly roundBytes: number;
+  readonly round: SendRound;
   readonly stop: AbortController;
 }
 
@@ -131,7 +131,9 @@ export class EntrySender {
     const [{ entry, externalLabels, memoryBytes }, { ports }] = [terms, this.#context];
     const roundBytes = Math.min(roundBytesMax, roundShareMax * memoryBytes);
     const relabeling = relabelingOf(entry.write_relabel_configs, ports.hashes);
-    const receiver = new RemoteReceiver(entry, ports, {
+    const cache = new OutgoingCache(externalLabels, relabeling, memoryBytes - roundBytes);
+    const round = new SendRound(entry, cache, this.#counts, roundBytes);
+    const receiver = new RemoteReceiver(entry, round, ports, {
       counts: this.#counts,
       onFailure: (failure) => this.#noteFailure(failure),
       onRejected: (failure, times) => {
@@ -139,20 +141,18 @@ export class EntrySender {
         this.noteGap('rejected', times);
       },
     });
-    const cache = new OutgoingCache(externalLabels, relabeling, memoryBytes - roundBytes);
-    return { ...terms, cache, receiver, roundBytes, stop: new AbortController() };
+    return { ...terms, cache, receiver, round, stop: new AbortController() };
   }
 
   async #sendRound(): Promise<void> {
     const attempt = (this.#attempt ??= this.#newAttempt(present(this.#terms, 'the terms of an entry')));
-    const [{ cursor }, { entry, cache, receiver, roundBytes, stop }] = [this, attempt];
+    const [{ cursor }, { entry, receiver, stop }] = [this, attempt];
     const start = cursor.position;
-    using round = new SendRound(entry, cache, this.#counts, roundBytes);
-    const { end, lastMs } = this.#fill(round, attempt);
+    const { end, lastMs } = this.#fill(attempt);
     if (end === start) return this.#skipSegment('damaged');
     cursor.roundEnd = Math.max(cursor.roundEnd, end);
     this.#context.save();
-    if (!(await receiver.send(round, stop.signal)) || cursor.position !== start) return;
+    if (!(await receiver.send(stop.signal)) || cursor.position !== start) return;
     Object.assign(cursor, { position: end, reachedMs: lastMs });
     this.#context.save();
     if (this.#failure?.isLasting) this.#context.ports.log.info('forwarding-resumed', { entry: entry.name });
@@ -160,11 +160,12 @@ export class EntrySender {
   }
 
   /** Returns the position after the round, and when its last batch was queued. */
-  #fill(round: SendRound, { entry, cache }: SendAttempt): { readonly end: number; readonly lastMs: number } {
+  #fill({ entry, cache, round }: SendAttempt): { readonly end: number; readonly lastMs: number } {
     const [{ queue }, { cursor }] = [this.#context, this];
     const isRepeated = cursor.roundEnd > cursor.position;
     const endMax = Math.min(queue.after(cursor.position).start, isRepeated ? cursor.roundEnd : Infinity);
     let [end, lastMs] = [cursor.position, cursor.reachedMs];
+    round.clear();
     for (let read; end < endMax && !round.isFull && (read = queue.read(end)); end = read.next) {
       const { tenant, isOfRules, queuedMs, packed } = read.batch;
       if (end === cursor.position) cursor.reachedMs = queuedMs;

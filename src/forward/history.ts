@@ -48,7 +48,7 @@ export class HistorySender {
   readonly counts = newSampleCounts();
   /** The first. */
   rejection: ReceiverFailure | undefined;
-  readonly #entry: ForwardEntry;
+  readonly #round: SendRound;
   readonly #cache: OutgoingCache;
   readonly #receiver: RemoteReceiver;
   readonly #stop = new AbortController();
@@ -59,9 +59,10 @@ export class HistorySender {
 
   constructor(entry: ForwardEntry, externalLabels: Labels, ports: ClientPorts & { readonly hashes: Hashes }) {
     const { clock, hashes, memoryBytes } = ports;
-    this.#entry = { ...entry, queue_config: { ...entry.queue_config, sample_age_limit: 0 } };
+    const ageless = { ...entry, queue_config: { ...entry.queue_config, sample_age_limit: 0 } };
     this.#cache = new OutgoingCache(externalLabels, relabelingOf(entry.write_relabel_configs, hashes), memoryBytes);
-    this.#receiver = new RemoteReceiver(this.#entry, ports, {
+    this.#round = new SendRound(entry, this.#cache, this.counts, roundBytes);
+    this.#receiver = new RemoteReceiver(ageless, this.#round, ports, {
       counts: this.counts,
       onRejected: (failure) => void (this.rejection ??= failure),
       onFailure: (failure) => {
@@ -74,12 +75,13 @@ export class HistorySender {
 
   /** Sends the samples within these times. Throws FORWARD_INCOMPLETE if the receiver stays away. */
   async send(all: readonly HeldSeries[], times: SampleTimes): Promise<void> {
+    const round = this.#round;
     this.#cache.sweep(times.fromMs);
     for (let next = 0; next < all.length;) {
-      using round = new SendRound(this.#entry, this.#cache, this.counts, roundBytes);
+      round.clear();
       // Each series is a batch, so one that the receiver rejects costs no other a sample.
       for (let series; !round.isFull && (series = all[next]); next++) round.add(this.#batchOf(series, times), anyTime);
-      if (!(await this.#receiver.send(round, this.#stop.signal))) this.#stop.signal.throwIfAborted();
+      if (!(await this.#receiver.send(this.#stop.signal))) this.#stop.signal.throwIfAborted();
       this.#failingSinceMs = undefined;
     }
   }

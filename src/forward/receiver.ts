@@ -4,7 +4,7 @@ import { errorText, kib, minuteMs, reportIfBug, secondMs } from '../base/index.t
 import { type HttpClientAnswer, sleepUnlessAborted } from '../ports/index.ts';
 import { type ClientPorts, JobClient, StatusError } from '../targets/client/index.ts';
 import { type SampleTimes, spanning } from './gaps.ts';
-import { bodyOf, type OutgoingPoint } from './points.ts';
+import type { Points } from './point-list.ts';
 import type { SampleCounts, SendRound } from './round.ts';
 import type { ForwardEntry } from './settings/index.ts';
 
@@ -28,10 +28,6 @@ export interface ReceiverListener {
   onRejected(failure: ReceiverFailure, times: SampleTimes): void;
 }
 
-type Points = readonly OutgoingPoint[];
-
-const isSample = ({ kind }: OutgoingPoint): boolean => kind !== 'exemplar' && kind !== 'metadata';
-const samplesIn = (points: Points): number => points.reduce((count, point) => count + Number(isSample(point)), 0);
 const isSuccess = (status: number): boolean => status >= 200 && status < 300;
 const isRejection = (status: number): boolean => status >= 400 && status < 500 && !blamesNoSample.has(status);
 
@@ -42,13 +38,15 @@ const failureOf = ({ status, body }: HttpClientAnswer): ReceiverFailure => ({
 
 export class RemoteReceiver {
   readonly #entry: ForwardEntry;
+  readonly #round: SendRound;
   readonly #clock: ClientPorts['clock'];
   readonly #client: JobClient;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #listener: ReceiverListener;
 
-  constructor(entry: ForwardEntry, ports: ClientPorts, listener: ReceiverListener) {
+  constructor(entry: ForwardEntry, round: SendRound, ports: ClientPorts, listener: ReceiverListener) {
     this.#entry = entry;
+    this.#round = round;
     this.#clock = ports.clock;
     this.#client = new JobClient(entry, entry.path, ports);
     this.#listener = listener;
@@ -60,12 +58,12 @@ export class RemoteReceiver {
   }
 
   /**
-   * Resolves to true when each point is accepted or counted. After `signal`, it repeats no request, and resolves to false if one has
-   * failed. It always waits for those under way, so that no later round overtakes them.
+   * Resolves to true when each point of the round is accepted or counted. After `signal`, it repeats no request, and resolves to false if
+   * one has failed. It always waits for those under way, so that no later round overtakes them.
    */
-  async send(round: SendRound, signal: AbortSignal): Promise<boolean> {
+  async send(signal: AbortSignal): Promise<boolean> {
     const { max_samples_per_send: countMax } = this.#entry.queue_config;
-    const shards = round.shards().map((shard) => this.#sendInTurn(slicesOf(shard, countMax), signal));
+    const shards = this.#round.shards().map((shard) => this.#sendInTurn(slicesOf(shard, countMax), signal));
     return (await Promise.all(shards)).every(Boolean);
   }
 
@@ -82,7 +80,7 @@ export class RemoteReceiver {
       const answer = await this.#post(points);
       if (answer && isRejection(answer.status)) return this.#sendApart(points, answer, signal);
       if (answer && isSuccess(answer.status)) {
-        this.#listener.counts.sent += samplesIn(points);
+        this.#listener.counts.sent += this.#round.list.samplesAmong(points).length;
         return true;
       }
       if (answer) this.#listener.onFailure(failureOf(answer));
@@ -95,8 +93,9 @@ export class RemoteReceiver {
     const { sample_age_limit: ageMsMax } = this.#entry.queue_config;
     if (ageMsMax === 0) return points;
     const oldestMs = this.#clock.nowMs() - ageMsMax;
-    const young = points.filter(({ timeMs }) => timeMs >= oldestMs);
-    this.#listener.counts.too_old += samplesIn(points) - samplesIn(young);
+    const { list } = this.#round;
+    const young = points.filter((point) => list.timeMsOf(point) >= oldestMs);
+    this.#listener.counts.too_old += list.samplesAmong(points).length - list.samplesAmong(young).length;
     return young;
   }
 
@@ -104,7 +103,7 @@ export class RemoteReceiver {
   async #post(points: Points): Promise<HttpClientAnswer | undefined> {
     const { url, remote_timeout: timeoutMs } = this.#entry;
     try {
-      return await this.#client.post(url, 'application/x-protobuf', bodyOf(points), timeoutMs, {
+      return await this.#client.post(url, 'application/x-protobuf', this.#round.list.bodyOf(points), timeoutMs, {
         headers: this.#headers,
       });
     } catch (error) {
@@ -121,14 +120,16 @@ export class RemoteReceiver {
 
   /** One bad batch must not cost the others their samples. */
   async #sendApart(points: Points, answer: HttpClientAnswer, signal: AbortSignal): Promise<boolean> {
+    const { list } = this.#round;
     const parts =
       answer.status === tooLarge
         ? [...slicesOf(points, Math.ceil(points.length / 2))]
-        : [...Map.groupBy(points, ({ batch }) => batch).values()];
+        : [...Map.groupBy(points, (point) => list.batchOf(point)).values()];
     if (parts.length > 1) return this.#sendInTurn(parts, signal);
     let times: SampleTimes | undefined;
-    for (const { timeMs } of points.filter(isSample)) times = spanning(times, { fromMs: timeMs, toMs: timeMs });
-    this.#listener.counts.rejected += samplesIn(points);
+    const timesMs = list.samplesAmong(points).map((point) => list.timeMsOf(point));
+    for (const timeMs of timesMs) times = spanning(times, { fromMs: timeMs, toMs: timeMs });
+    this.#listener.counts.rejected += timesMs.length;
     if (times) this.#listener.onRejected(failureOf(answer), times);
     return true;
   }

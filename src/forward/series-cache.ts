@@ -1,51 +1,59 @@
-// What an entry makes of each series: its labels after external labels and relabeling, and the time of its newest sample.
+// What an entry makes of each series: its labels after external labels and relabeling, and the time of its newest sample. Relabeling can
+// give several *sources* the same labels, and they then share one *record*.
 //
-// A series is found by 85 bits of a hash of its encoded labels. The labels themselves as a key would double the memory, and cost a string
-// for each sample. A full cache takes no more series: all come round in turn, so evicting one for another would make every one miss.
-import { hourMs, minuteMs, reportIfBug } from '../base/index.ts';
+// A full cache takes no more series: all come round in turn, so evicting one for another would make every one miss.
+import { discard, hourMs, minuteMs, reportIfBug } from '../base/index.ts';
 import { Labels } from '../model/index.ts';
 import type { Relabeling } from '../relabel/index.ts';
 import { encodeLabelFields, FieldReader } from '../wire/index.ts';
+import { ByteArena } from './arena.ts';
+import { LabelTable, tableEntryBytes } from './label-table.ts';
 
-/** Of the heap, beside the text of the labels. */
-const [sourceBytes, resultBytes] = [100, 130];
+const offsets = { newestMs: 0, shardKey: 8, length: 12, labels: 16 };
 
-/** Relabeling can give several series the same labels. They then share this object. */
-export interface OutgoingSeries {
-  /** The Label fields of a TimeSeries, with a character for each byte. */
-  readonly fields: string;
-  /** Equal for equal labels. */
-  readonly shardKey: number;
-  newestMs: number;
-}
+/** The *fate* of a source is one of these, or the address of its record. Its sign is negative until the source is seen again. */
+const [filtered, invalid, firstAddress] = [1, 2, 3];
 
-/** `filtered`: relabeling drops it. `invalid`: relabeling fails, or removes its name. */
-type SeriesFate = OutgoingSeries | 'filtered' | 'invalid';
+/** Points at one of the records. */
+export class OutgoingSeries {
+  readonly records = new ByteArena();
+  address = 0;
 
-interface SourceSeries {
-  readonly check: number;
-  readonly fate: SeriesFate;
-  isUsed: boolean;
-}
-
-const lanes = new Int32Array(3);
-
-/** Leaves its result in `lanes`. */
-function hashRange(view: DataView, start: number, end: number): void {
-  let [a, b, c] = [end - start, 1, 2];
-  for (let at = start; at < end; at += 4) {
-    // The last word overlaps the one before it. Every label has more than four bytes.
-    const word = view.getInt32(Math.min(at, end - 4), true);
-    a = Math.imul(a ^ word, 0x9e3779b1);
-    a ^= a >>> 15;
-    b = Math.imul((b + a) | 0, 0x85ebca77);
-    b ^= b >>> 13;
-    c = Math.imul(c ^ b, 0xc2b2ae3d);
-    c ^= c >>> 16;
+  constructor() {
+    this.records.extend(firstAddress);
   }
-  lanes[0] = a;
-  lanes[1] = b;
-  lanes[2] = c;
+
+  /** Adds a record, and points at it. */
+  add(view: DataView, start: number, end: number, shardKey: number): void {
+    const { records } = this;
+    this.address = records.extend(offsets.labels);
+    records.append(view, start, end);
+    records.view.setInt32(this.address + offsets.shardKey, shardKey, true);
+    records.view.setInt32(this.address + offsets.length, end - start, true);
+    this.newestMs = -Infinity;
+  }
+
+  /** The Label fields of its TimeSeries lie in `records`, from `start` to `end`. */
+  get start(): number {
+    return this.address + offsets.labels;
+  }
+
+  get end(): number {
+    return this.start + this.records.view.getInt32(this.address + offsets.length, true);
+  }
+
+  /** Equal for equal labels. */
+  get shardKey(): number {
+    return this.records.view.getInt32(this.address + offsets.shardKey, true);
+  }
+
+  get newestMs(): number {
+    return this.records.view.getFloat64(this.address + offsets.newestMs, true);
+  }
+
+  set newestMs(timeMs: number) {
+    this.records.view.setFloat64(this.address + offsets.newestMs, timeMs, true);
+  }
 }
 
 function* labelsIn(fields: Uint8Array): Generator<[string, string]> {
@@ -60,68 +68,78 @@ export class OutgoingCache {
   readonly #externalLabels: Labels;
   readonly #relabel: Relabeling;
   readonly #bytesMax: number;
-  readonly #sources = new Map<number, SourceSeries>();
-  readonly #results = new Map<string, OutgoingSeries>();
-  #usedBytes = 0;
+  readonly #fates = new LabelTable();
+  /** By the labels after relabeling. */
+  readonly #addresses = new LabelTable();
+  #series = new OutgoingSeries();
   #sweptMs = -Infinity;
 
   constructor(externalLabels: Labels, relabel: Relabeling, bytesMax: number) {
     this.#externalLabels = externalLabels;
     this.#relabel = relabel;
-    this.#bytesMax = bytesMax;
+    // An address has 31 bits.
+    this.#bytesMax = Math.min(bytesMax, 2 ** 31);
   }
 
-  /** The range has the Label fields of a TimeSeries, in any order. */
-  fateOf(view: DataView, start: number, end: number): SeriesFate {
-    hashRange(view, start, end);
-    const key = ((lanes[0] as number) >>> 11) * 2 ** 32 + ((lanes[2] as number) >>> 0);
-    const check = lanes[1] as number;
-    const known = this.#sources.get(key);
-    if (known?.check === check) {
-      known.isUsed = true;
-      return known.fate;
-    }
-    const fate = this.#relabeled(new Uint8Array(view.buffer, view.byteOffset + start, end - start));
-    if (this.#usedBytes < this.#bytesMax) {
-      this.#sources.set(key, { check, fate, isUsed: true });
-      this.#count(fate);
-    }
-    return fate;
+  get #hasRoom(): boolean {
+    return this.#series.records.length + tableEntryBytes * (this.#fates.count + this.#addresses.count) < this.#bytesMax;
   }
 
-  #relabeled(given: Uint8Array): SeriesFate {
+  /**
+   * The range has the Label fields of a TimeSeries, in any order. The result is valid until the next call. `filtered`: relabeling drops
+   * the series. `invalid`: relabeling fails, or removes its name.
+   */
+  find(view: DataView, start: number, end: number): OutgoingSeries | 'filtered' | 'invalid' {
+    let fate = this.#fates.get(view, start, end);
+    if (fate < 0) this.#fates.set((fate = -fate));
+    if (fate === 0) {
+      const isKept = this.#hasRoom;
+      fate = this.#fateOf(new Uint8Array(view.buffer, view.byteOffset + start, end - start), isKept);
+      if (isKept) this.#fates.set(fate);
+    }
+    if (fate < firstAddress) return fate === filtered ? 'filtered' : 'invalid';
+    this.#series.address = fate;
+    return this.#series;
+  }
+
+  #fateOf(given: Uint8Array, isKept: boolean): number {
     let labels: Labels | undefined;
     try {
       labels = this.#relabel(Labels.of([...this.#externalLabels.entries(), ...labelsIn(given)]));
     } catch (error) {
-      return reportIfBug(error) ?? 'invalid';
+      return reportIfBug(error) ?? invalid;
     }
-    if (!labels) return 'filtered';
-    if (labels.metricName === '') return 'invalid';
+    if (!labels) return filtered;
+    if (labels.metricName === '') return invalid;
     const { buffer, length } = encodeLabelFields(labels.entries());
-    const fields = Buffer.from(buffer).toString('latin1');
-    hashRange(new DataView(buffer), 0, length);
-    const shardKey = (lanes[2] as number) >>> 8;
-    return this.#results.get(fields) ?? { fields, shardKey, newestMs: -Infinity };
+    return this.#recordOf(new DataView(buffer), 0, length, isKept).address;
   }
 
-  #count(fate: SeriesFate): void {
-    this.#usedBytes += sourceBytes;
-    if (typeof fate === 'string' || this.#results.has(fate.fields)) return;
-    this.#results.set(fate.fields, fate);
-    this.#usedBytes += resultBytes + fate.fields.length;
+  /** A new record that is not kept is overwritten by the next one. */
+  #recordOf(view: DataView, start: number, end: number, isKept: boolean): OutgoingSeries {
+    const series = this.#series;
+    series.address = this.#addresses.get(view, start, end);
+    if (series.address !== 0) return series;
+    series.add(view, start, end, this.#addresses.shortHash);
+    if (isKept) this.#addresses.set(series.address);
+    else series.records.length = series.address;
+    return series;
   }
 
   /** Now and then forgets the series that have had no sample since the last time. `nowMs` may be any measure of the samples' time. */
   sweep(nowMs: number): void {
-    if (Math.abs(nowMs - this.#sweptMs) < (this.#usedBytes < this.#bytesMax ? hourMs : 2 * minuteMs)) return;
+    if (Math.abs(nowMs - this.#sweptMs) < (this.#hasRoom ? hourMs : 2 * minuteMs)) return;
     this.#sweptMs = nowMs;
-    this.#results.clear();
-    this.#usedBytes = 0;
-    for (const [key, source] of this.#sources) {
-      if (source.isUsed) this.#count(source.fate);
-      else this.#sources.delete(key);
-      source.isUsed = false;
-    }
+    const old = this.#series;
+    this.#series = new OutgoingSeries();
+    this.#addresses.replaceAll(() => 0);
+    this.#fates.replaceAll((fate) => {
+      if (fate < firstAddress) return fate < 0 ? 0 : -fate;
+      old.address = fate;
+      const moved = this.#recordOf(old.records.view, old.start, old.end, true);
+      moved.newestMs = old.newestMs;
+      return -moved.address;
+    });
+    discard(old.records.view);
   }
 }

@@ -1,29 +1,16 @@
-// Takes WriteRequests apart into *points*, and puts these together to new requests. A point is one sample, histogram, exemplar or entry of
-// metadata. Its bytes are never decoded further than for its time, so each value leaves with all its bits.
-import snappy from 'snappyjs';
-import { ByteReader, discardIfLarge } from '../base/index.ts';
+// Takes WriteRequests apart into *points*. A point is one sample, histogram, exemplar or entry of metadata. Its bytes are never decoded
+// further than for its time, so each value leaves with all its bits.
+import { ByteReader } from '../base/index.ts';
 import { customBoundsSchema, staleMarkerHigh, staleMarkerLow } from '../model/index.ts';
 import { FieldReader } from '../wire/index.ts';
-import type { OutgoingSeries } from './series-cache.ts';
 
-const tags = { series: 0x0a, label: 0x0a, sample: 0x12, exemplar: 0x1a, value: 0x09 };
+export const tags = { series: 0x0a, label: 0x0a, sample: 0x12, exemplar: 0x1a, value: 0x09 };
 const fields = { sampleTime: 2, exemplarTime: 3, histogramTime: 15, schema: 4 };
 /** A longer varint is beyond 2⁴⁹, or negative. */
 const usualTimeBytesMax = 7;
 
 /** `custom`: a histogram with custom buckets. */
 type PointKind = 'float' | 'stale' | 'histogram' | 'custom' | 'exemplar' | 'metadata';
-
-export interface OutgoingPoint {
-  /** Undefined for metadata. */
-  readonly series: OutgoingSeries | undefined;
-  readonly kind: PointKind;
-  readonly timeMs: number;
-  /** The WriteRequest of its batch. It has the point's field from `start` to `end`. */
-  readonly batch: Uint8Array;
-  readonly start: number;
-  readonly end: number;
-}
 
 /** Reads a request that a node has made itself, in which the labels of a series are followed by exactly one point. */
 export class PointReader {
@@ -89,34 +76,4 @@ export class PointReader {
       else if (message.zigzag() === customBoundsSchema) this.kind = 'custom';
     }
   }
-
-  /** The current point. */
-  as(series: OutgoingSeries | undefined): OutgoingPoint {
-    return { series, kind: this.kind, timeMs: this.timeMs, batch: this.#batch, start: this.start, end: this.end };
-  }
-}
-
-const sizeOf = ({ series, start, end }: OutgoingPoint): number => (series?.fields.length ?? 0) + end - start;
-/** The tag and the length of a TimeSeries. */
-const headBytesMax = 6;
-
-/** The body of a request of remote write 1.0. */
-export function bodyOf(points: readonly OutgoingPoint[]): Uint8Array {
-  const request = Buffer.allocUnsafe(points.reduce((sum, point) => sum + headBytesMax + sizeOf(point), 0));
-  let at = 0;
-  for (const point of points) {
-    const { series, batch, start, end } = point;
-    if (series) {
-      request[at++] = tags.series;
-      let length = sizeOf(point);
-      for (; length >= 128; length >>>= 7) request[at++] = length | 128;
-      request[at++] = length;
-      at += request.write(series.fields, at, 'latin1');
-    }
-    for (let from = start; from < end; from++) request[at++] = batch[from] as number;
-  }
-  // For a Buffer, the result would keep a buffer that is larger than the request.
-  const body = snappy.compress(new Uint8Array(request.buffer, request.byteOffset, at));
-  discardIfLarge(request);
-  return body;
 }
