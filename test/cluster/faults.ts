@@ -183,6 +183,8 @@ export function slowed(index: number, durationMs: number): Fault {
   };
 }
 
+/** An attempt to connect that began during a cut can still fail for so long, and with it the requests that wait for it. */
+const connectingMsMax = 3 * secondMs;
 const cutNames = { both: 'is cut off', in: 'does not hear the others', out: 'is not heard by the others' };
 
 export function isolated(index: number, how: Cut, lasting: Lasting): Fault {
@@ -195,6 +197,7 @@ export function isolated(index: number, how: Cut, lasting: Lasting): Fault {
       node.cut(how);
       await last(lasting);
       node.machine.mend();
+      await sleep(connectingMsMax);
       await fleet.reconnected(node, wholeTimeoutMs);
     },
   };
