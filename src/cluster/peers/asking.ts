@@ -89,7 +89,10 @@ export class Asking {
       // With credit left, it waits for definitions from this node's store, which says nothing about the peer.
       if (!traffic.outbox.has(item) || traffic.outbox.creditBytes > 0 || !isPeerAlive()) return;
       traffic.counters.requestsHeldBack++;
-      this.#withdraw(id, new TimbalaError('PEER_BUSY', `${peerName()} accepted no more bytes for ${waitMs} ms`));
+      this.#withdraw(
+        id,
+        new TimbalaError('PEER_BUSY', `${peerName()} accepted no more bytes for ${Math.round(waitMs)} ms`),
+      );
     });
   }
 
@@ -97,7 +100,7 @@ export class Asking {
     const { traffic, peerName } = this.#options;
     traffic.counters.requestsTimedOut++;
     this.#options.onUnanswered(patienceMs);
-    const text = `${kind} to ${peerName()}: no response within ${patienceMs} ms`;
+    const text = `${kind} to ${peerName()}: no response within ${Math.round(patienceMs)} ms`;
     this.#withdraw(id, new TimbalaError('PEER_TIMEOUT', text));
   }
 
