@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hourMs, kib, mib, minuteMs } from '../base/index.ts';
 import { Labels } from '../model/index.ts';
+import type { Relabeling } from '../relabel/index.ts';
 import { encodeLabelFields } from '../wire/index.ts';
 import { OutgoingCache } from './series-cache.ts';
 
@@ -10,9 +11,9 @@ const fieldsOf = (labels: Record<string, string>) => encodeLabelFields(Labels.of
 /** Its relabeling drops every tenth pod, and gives the copies of a pod the same labels. */
 function openCache(bytesMax: number) {
   let missesCount = 0;
-  const relabel = (labels: Labels): Labels | undefined => {
+  const relabel: Relabeling = (labels) => {
     missesCount++;
-    return labels.get('pod').endsWith('0') ? undefined : labels.without('copy');
+    return labels.get('pod').endsWith('0') ? undefined : labels.with('copy', '');
   };
   const cache = new OutgoingCache(Labels.of({ site: 'north' }), relabel, bytesMax);
   /** Gives each pod a time of its own. Returns how many were relabeled, and how many had that time already. */
