@@ -6,6 +6,7 @@ import { Labels, Matcher } from '../../src/model/index.ts';
 import { LimitedQueryControl } from '../../src/promql/index.ts';
 import { nowMs } from '../long-range/history.ts';
 import { openStore, withView, writeHistory } from '../long-range/store.ts';
+import { inSession } from './pods.ts';
 
 const agoMs = (minutes: number): number => nowMs - minutes * minuteMs;
 
@@ -33,5 +34,23 @@ for (const place of ['the head', 'a part']) {
     assert.deepEqual(await podsOf(5), ['alive', 'resumed']);
     await write('late', 30, 35);
     assert.ok((await podsOf(35, 33))?.includes('late'));
+  });
+
+  test(`series of ${place} that have ended do not make a small query seem large`, async () => {
+    const world = await openStore();
+    // In label order, every sixteenth series is alive.
+    const history = Array.from({ length: 1024 }, (_, i) => ({
+      labels: Labels.of({ __name__: 'up', handler: `h${i >> 4}`, pod: `p${i % 16}` }),
+      points: [40, i % 16 === 0 ? 1 : 20].map((minutes) => ({ timeMs: agoMs(minutes), value: 1 })),
+    }));
+    await writeHistory(world, history);
+    if (place === 'a part') await world.clock.runUntil(world.storage.ingester.flushNow());
+    const matchers = [new Matcher('__name__', '=', 'up')];
+    const requests = [5, 30].map((minutes) => ({ matchers, startMs: agoMs(minutes), endMs: nowMs }));
+    const [alive = 0, all] = await inSession(world, (session) =>
+      session.countSeries(requests, new LimitedQueryControl()),
+    );
+    assert.ok(alive >= 32 && alive <= 128, `${alive} instead of about 64`);
+    assert.equal(all, 1024);
   });
 }

@@ -212,10 +212,6 @@ export class SeriesIndex implements Holder {
     return expand(this.#selectKept(matchers, keeps, check));
   }
 
-  count(matchers: readonly Matcher[], check: Check): number {
-    return countOf(this.#selectRuns(matchers, check));
-  }
-
   /** True if the matchers only ask for the absence of labels that no series has. Every read has such a matcher, for its tenant. */
   #selectsAll(matchers: readonly Matcher[]): boolean {
     return matchers.every((matcher) => matcher.matchesEmpty && !this.#nameRange(matcher.name));

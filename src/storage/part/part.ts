@@ -168,11 +168,6 @@ export class Part implements Holder, Disposable {
     return this.#series.select(matchers, this.#holding(range), check);
   }
 
-  /** The number of series that match every matcher, at any time. */
-  countSeries(matchers: readonly Matcher[], check: Check): number {
-    return this.#series.count(matchers, check);
-  }
-
   /** Whether a series has samples in the range. */
   holds(position: number, { startMs, endMs }: TimeInterval): boolean {
     this.#checkPosition(position);
