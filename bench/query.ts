@@ -300,12 +300,14 @@ export async function benchQueryLatency(options: BenchOptions, names: RegExp): P
   return names.test('Q6') ? [...rows, ...(await benchFirstCount(options))] : rows;
 }
 
-/** Adds the mean of the ten queries, which are the first rows. */
+/** Adds the mean of the ten queries, which are the first rows. It leaves out `quantile_over_time`, at which all peers are very slow. */
 function withGeometricMean(benchmark: string, rows: readonly Row[]): Row[] {
   const ten = rows.slice(0, benchQueries.length);
   const servers = [...new Set(rows.flatMap(({ figures }) => [...figures.keys()]))];
   const means = servers.map((server) => {
-    const values = ten.map(({ figures }) => figures.get(server) ?? Number.NaN);
+    const values = ten
+      .filter(({ what }) => !what.includes('quantile_over_time'))
+      .map(({ figures }) => figures.get(server) ?? Number.NaN);
     return [server, geometricMean(values)] as const;
   });
   return rows.toSpliced(ten.length, 0, { what: `${benchmark} geometric mean`, unit: 'ms', figures: new Map(means) });
