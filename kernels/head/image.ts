@@ -12,7 +12,7 @@
 // chunk   {window i32, count u16, stream bytes u16, last offset u32, kind u32, stream padded to 8}
 import { copyShort } from './bytes';
 import { STATE_EXTRA, stateOf } from './generation';
-import { BUFFER_COUNT, BUFFER_SAMPLES, EXTRA_BUFFER, EXTRA_NEXT, SAMPLE_BYTES } from './series';
+import { BUFFER_COUNT, BUFFER_SAMPLES, BUFFER_VERSION, EXTRA_BUFFER, EXTRA_NEXT, SAMPLE_BYTES } from './series';
 import { sortColumns, STALE_MARKER } from './merge';
 import { CHUNK_BYTES } from './layout';
 import {
@@ -141,13 +141,15 @@ export function overlapsRange(slot: u32, ref: u32, start: i64, end: i64): bool {
   for (let run = firstExtra; run != 0; run = load<u32>(run, EXTRA_NEXT)) if (runOverlaps(run, start, end)) return true;
   const buffer = <usize>load<u32>(firstExtra, EXTRA_BUFFER);
   if (buffer == 0) return false;
+  const version = atomic.load<u32>(buffer, BUFFER_VERSION);
   const samplesEnd = buffer + BUFFER_SAMPLES + <usize>(load<u32>(buffer, BUFFER_COUNT) * SAMPLE_BYTES);
   for (let sample = buffer + BUFFER_SAMPLES; sample < samplesEnd; sample += SAMPLE_BYTES) {
     const timestamp = load<i64>(sample);
     if (timestamp >= start && timestamp <= end) return true;
   }
-  // Samples move from the buffer to its run, so a reader that looked at the run first could miss them in both. The addition is a fence.
-  atomic.add<u32>(buffer, 0, BUFFER_COUNT);
+  // If samples have moved during the search, one may have escaped it. The addition is a fence.
+  if ((version & 1) != 0 || atomic.add<u32>(buffer, 0, BUFFER_VERSION) != version) return true;
+  // Samples move from the buffer to its run, so a reader that looked at the run first could miss them in both.
   return runOverlaps(buffer, start, end);
 }
 

@@ -5,7 +5,7 @@
 // senders cost a run each. Any disorder takes limited memory.
 //
 // extra run  {run, next u32, buffer u32 (in the first only)}
-// buffer     {run of the chunks written out, count u32, 4 bytes, samples {timestamp i64, value u64}}
+// buffer     {run of the chunks written out, count u32, version u32, samples {timestamp i64, value u64}}
 import { Batch } from './batch';
 import { seriesAt } from './entries';
 import {
@@ -39,6 +39,8 @@ const EXTRA_BYTES: u32 = <u32>RUN_BYTES + 8;
 const EXTRA_RUNS_MAX: u32 = 3;
 
 export const BUFFER_COUNT: usize = RUN_BYTES;
+/** Odd while a sample is sorted in, which moves the later ones. */
+export const BUFFER_VERSION: usize = RUN_BYTES + 4;
 export const BUFFER_SAMPLES: usize = RUN_BYTES + 8;
 const BUFFER_SAMPLES_MAX: u32 = 32;
 export const SAMPLE_BYTES: u32 = 16;
@@ -266,10 +268,12 @@ function bufferSample(generation: usize, state: usize, timestamp: i64, value: u6
     index--;
   }
   const at = samples + <usize>(index * SAMPLE_BYTES);
+  atomic.add<u32>(buffer, 1, BUFFER_VERSION);
   memory.copy(at + SAMPLE_BYTES, at, <usize>((count - index) * SAMPLE_BYTES));
   store<i64>(at, timestamp);
   store<u64>(at, value, 8);
   store<u32>(buffer, count + 1, BUFFER_COUNT);
+  atomic.add<u32>(buffer, 1, BUFFER_VERSION);
   if (count + 1 == BUFFER_SAMPLES_MAX) writeBuffer(generation, buffer, seriesAt(load<u32>(state, STATE_REF)));
   return true;
 }

@@ -181,3 +181,29 @@ test('an active generation can be read up to its frame while the same chunks are
   assert.deepEqual(problems, []);
   assert.ok(looks >= 100);
 });
+
+test('a late sample is found while older ones are sorted in before it', async () => {
+  const head = createHead();
+  const slot = head.openGeneration();
+  const appendBackwards = (ref: number, newestMs: number, count: number): void => {
+    const batch = head.stage(1, count);
+    batch.refs[0] = ref;
+    batch.samplesEnd[0] = count;
+    for (let i = 0; i < count; i++) batch.timestampsMs[i] = BigInt(newestMs - i);
+    head.append(slot);
+  };
+  const body = `
+    const ref = reader.stats().seriesCount - 2;
+    for (let i = 0; i < 20 && ref >= 0; i++) if (!reader.holds(${slot}, ref, 100, 100)) problem('missing in ' + ref);
+  `;
+  const { problems } = await withReader(head, body, () => {
+    register(head, 0);
+    for (let ref = 0; ref < 20_000; ref++) {
+      // Four samples take the runs, and the fifth goes to the buffer. The next series tells the reader that it is there.
+      appendBackwards(ref, 104, 5);
+      register(head, ref + 1);
+      appendBackwards(ref, 99, 40);
+    }
+  });
+  assert.deepEqual(problems, []);
+});
