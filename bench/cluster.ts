@@ -1,9 +1,9 @@
 // C1 and C2: what three copies cost, beside VictoriaMetrics' cluster. C1 counts samples per CPU-second of all processes. C2 asks the
 // queries of Q1: of three nodes, which each have all samples, and of five, which must ask each other.
-import { secondMs } from '../src/base/index.ts';
+import { present, secondMs } from '../src/base/index.ts';
 import { benchRequests, requestsScenario } from './cluster-requests.ts';
 import type { PreparedLoad } from './load/generator.ts';
-import { send, type SendReport } from './load/sender.ts';
+import { quantile, send, type SendReport } from './load/sender.ts';
 import { queriedStores, queryRows, type Stage, stagesFor } from './query.ts';
 import { progress, type Row } from './report.ts';
 import {
@@ -16,7 +16,7 @@ import {
   secondLoad,
   turns,
 } from './run.ts';
-import { groupsOf, latencyMs, slicesOf, total } from './side-by-side.ts';
+import { groupsOf, slicesOf, total } from './side-by-side.ts';
 import type { Store, StoreKind } from './stores.ts';
 
 const ingestNodesCount = 3;
@@ -77,13 +77,24 @@ async function measureIngest(
   await allQuiet();
   add('samples per CPU-second, until all are quiet', 'M/s', perCpuSecond);
   add('samples per second', 'M/s', ({ reports }) => (millions * secondMs) / total(reports, 'elapsedMs'));
-  add('write latency, median', 'ms', ({ reports }) => latencyMs(reports, 0.5));
-  add('write latency, p99', 'ms', ({ reports }) => latencyMs(reports, 0.99));
   add('resident at the end', 'MB', ({ store }) => store.residentBytes() / 1e6);
   for (const { name, reports } of trials) {
     const retriesCount = total(reports, 'retriesCount');
     if (retriesCount > 0) progress(`${name}: ${retriesCount} requests were sent again`);
   }
+}
+
+/** Each cluster runs alone for this. The slowest writes meet a repair, and side by side it would often be that of the other cluster. */
+async function measureLatency(
+  what: string,
+  { name, store }: NamedStore,
+  load: PreparedLoad,
+  into: Measurements,
+): Promise<void> {
+  await store.quiet();
+  const { latenciesMs } = await send(store.writeUrls, load.bodies);
+  into.add(`${what}, median`, 'ms', name, quantile(latenciesMs, 0.5));
+  into.add(`${what}, p99`, 'ms', name, quantile(latenciesMs, 0.99));
 }
 
 async function benchClusterIngest(
@@ -96,6 +107,16 @@ async function benchClusterIngest(
     const load = loadOf(options, scenario);
     for (const { peers } of turns(scenario.name, options.rounds, groupsOf(kinds))) {
       await withStores(options, peers, ingestNodesCount, (stores) => measureIngest(scenario, stores, load, into));
+    }
+  }
+  for (const scenario of scenarios) {
+    const what = `${scenario.name}: write latency`;
+    if (!names.test(what)) continue;
+    const load = loadOf(options, scenario);
+    for (const kind of turns(what, options.rounds, kinds)) {
+      await withStores(options, [kind], ingestNodesCount, ([only]) =>
+        measureLatency(what, present(only, 'a store'), load, into),
+      );
     }
   }
 }
