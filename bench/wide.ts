@@ -136,8 +136,9 @@ async function rules(trial: Trial): Promise<void> {
   const noRules = Object.fromEntries(Object.keys(size.moreRules).map((name) => [name, { groups: [] }]));
   await send(store.queryUrl, targets.history(servers[0]?.shiftMs ?? 0));
   for (const server of servers) server.takeFiles({ files: (port) => ({ ...targets.files(port), ...noRules }) });
-  await sleep(2 * size.scrapeIntervalMs);
-  const usual = await site.spent(() => sleep(size.scrapeIntervalMs));
+  // Members first compare the history and compile the code of scrapes. If that were subtracted, rules would seem cheap.
+  await sleep(6 * size.scrapeIntervalMs);
+  const usual = await site.spent(() => sleep(size.ruleIntervalMs));
   trial.add('load without rules', 'cores', usual.cpuMs.reduce((sum, each) => sum + each) / usual.elapsedMs);
   for (const server of servers) server.takeFiles(targets);
   await sleep(2 * size.ruleIntervalMs);
