@@ -128,7 +128,7 @@ export class Writer {
           this.#journal.acknowledged(this.options.seriesPerStep, tookMs);
           return;
         }
-        const hasLeft = node.isLeaving && failure.includes('is left; send it to another node');
+        const hasLeft = node.isLeaving && failure.includes(`WRITE_UNAVAILABLE: ${node.name} is left`);
         // The other members may have been killed while this write was under way.
         const wasPromised = isPromised && this.#fleet.promisesWrites(node);
         const isShed = (wasOverloaded || this.#fleet.isOverloaded) && failure.startsWith('503: WRITE_OVERLOADED');
