@@ -21,6 +21,11 @@ class Address extends SimTarget {
   }
 }
 
+function ownsItsAddress({ process }: SimMember): boolean {
+  const { runs, context } = present(process?.scraper, 'a scraper');
+  return runs.values().some(({ isGone, target }) => !isGone && context.team.rankOf(target) !== undefined);
+}
+
 /** All members begin with address 0. */
 async function clusterOf(seed: number, membersCount: number) {
   const world = new SimWorld(seed);
@@ -77,7 +82,9 @@ test('the old address is not scraped after the new one, whether it still respond
     if (seed % 2 === 0) shutDown(0);
     for (const member of members) {
       discover(member, 1);
-      await pass(4 * random.float());
+      await pass(0.001);
+      // The next test has the time in which neither address is known to one of its owners.
+      if (members.some(ownsItsAddress)) await pass(4 * random.float());
       assert.deepEqual(problems(), [], `seed ${seed}`);
     }
     await pass(6);
@@ -85,6 +92,31 @@ test('the old address is not scraped after the new one, whether it still respond
     assert.match(historyOf('up'), /^1+0*1+$/, `seed ${seed}`);
     assert.match(historyOf('only_at_0'), /^1+[_x]*x$/, `seed ${seed}`);
   }
+});
+
+/** Only the owners of the old address have found the new one, and none of them owns it. About one placement in four is like that. */
+async function clusterWithUnawareOwners() {
+  for (let seed = 1; seed <= 50; seed++) {
+    const cluster = await clusterOf(seed, 9);
+    for (const member of cluster.members.filter(ownsItsAddress)) cluster.discover(member, 1);
+    await cluster.pass(1);
+    if (!cluster.members.some(ownsItsAddress)) return cluster;
+  }
+  return assert.fail('the two addresses always share an owner');
+}
+
+test('if the addresses share no owner, the series pause without a marker until one owner finds the new address', async () => {
+  const { members, pass, discover, historyOf } = await clusterWithUnawareOwners();
+  await pass(2);
+  for (const member of members) {
+    if (!members.some(ownsItsAddress)) discover(member, 1);
+    await pass(0.001);
+  }
+  await pass(6);
+  assert.equal(members.filter(ownsItsAddress).length, 1);
+  assert.match(historyOf('address'), /^0+_1{5,6}$/);
+  assert.match(historyOf('up'), /^1+_1{5,6}$/);
+  assert.match(historyOf('only_at_0'), /^1+_+x+$/);
 });
 
 test('a target that moves back is not held at the address that one member still has', async () => {
