@@ -74,6 +74,21 @@ async function compareExpressions(pair: Pair): Promise<void> {
   }
 }
 
+/** Signs decide whether the arithmetic after an offset belongs to it. */
+async function compareOffsets(pair: Pair): Promise<void> {
+  const values = ['5m', '(5m)', 'step()', 'min_of(1m, 2m)'];
+  const offsets = ['', '-', '+', '--', '-+', '+-', '++', '---'].flatMap((signs) =>
+    values.map((value) => signs + value),
+  );
+  for (const offset of offsets) {
+    for (const rest of ['', ' + 1m', ' * 2', ' ^ 2']) {
+      const query = `up offset ${offset}${rest}`;
+      for (const path of ['format_query', 'parse_query'])
+        await same(pair, `${path} ${query}`, (api) => api.call(path, { query }));
+    }
+  }
+}
+
 async function compareRefusals(pair: Pair): Promise<void> {
   const forms: readonly (readonly [string, Readonly<Record<string, string>>])[] = [
     ['query', {}],
@@ -98,6 +113,7 @@ test(
     const pair = await startPair(t, prometheus, seed);
     await t.test('series, labels and label values', () => compareDiscovery(pair));
     await t.test('formatted and parsed expressions', () => compareExpressions(pair));
+    await t.test('offsets with signs', () => compareOffsets(pair));
     await t.test('parameters that are refused', () => compareRefusals(pair));
   },
 );

@@ -46,8 +46,8 @@ export type DurationExpression =
   | NumberLiteral
   | {
       readonly kind: 'duration-operation';
-      /** Left out: the operator is a sign. */
       readonly operator: '+' | '-' | '*' | '/' | '%' | '^' | 'min_of' | 'max_of';
+      /** Left out: the operator is a sign. */
       readonly left: DurationExpression | undefined;
       readonly right: DurationExpression;
       readonly position: Position;

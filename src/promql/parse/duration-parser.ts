@@ -31,6 +31,8 @@ export function isNumberToken(token: Token): boolean {
   return token.kind === 'number' || token.kind === 'duration';
 }
 
+const isSign = ({ kind }: Token): boolean => kind === '+' || kind === '-';
+
 /** The literal with a sign before it. */
 export function signed(sign: Token, literal: NumberLiteral): NumberLiteral {
   const value = sign.kind === '-' ? -literal.value : literal.value;
@@ -51,19 +53,26 @@ export function literalMs({ value }: NumberLiteral): number {
 
 /** Parses the value after "offset": a literal with or without a sign, a function, or a duration expression in parentheses. */
 export function parseOffset(tokens: TokenStream): DurationExpression {
-  const first = tokens.peek();
-  const sign = first.kind === '+' || first.kind === '-' ? tokens.take() : undefined;
+  const sign = isSign(tokens.peek()) ? tokens.take() : undefined;
   const next = tokens.peek();
   if (isNumberToken(next)) {
     const literal = parseNumberLiteral(tokens);
     return checkRange(tokens, sign ?? literal.position, sign ? signed(sign, literal) : literal);
   }
-  // Arithmetic may follow a parenthesis without a sign: `offset (5m) + 1m` is an offset of 6m.
+  // Arithmetic may follow a parenthesis without a sign, or two signs: `offset (5m) + 1m` is an offset of 6m.
   if (!sign && next.kind === '(') return parseDurationExpression(tokens);
+  if (sign && isSign(next)) return parseDurationExpression(tokens, 1, parseSigned(tokens, sign));
   const operand = parseOperand(tokens);
-  if (sign?.kind !== '-') return operand;
+  // Only here, before a function, Prometheus keeps a plus sign in the tree. It never prints one.
+  if (!sign || (sign.kind === '+' && next.kind === '(')) return operand;
   const position = { start: sign.start, end: operand.position.end };
-  return { kind: 'duration-operation', operator: '-', left: undefined, right: operand, position };
+  return {
+    kind: 'duration-operation',
+    operator: sign.kind as DurationOperator,
+    left: undefined,
+    right: operand,
+    position,
+  };
 }
 
 /** Parses a duration in brackets. A literal must be above 0. */
@@ -86,9 +95,13 @@ const precedences: ReadonlyMap<string, number> = new Map([
   ['^', 3],
 ]);
 
-function parseDurationExpression(tokens: TokenStream, precedenceMin = 1): DurationExpression {
+function parseDurationExpression(
+  tokens: TokenStream,
+  precedenceMin = 1,
+  first?: DurationExpression,
+): DurationExpression {
   return tokens.nested(() => {
-    let left = parseOperand(tokens);
+    let left = first ?? parseOperand(tokens);
     for (let length = 1; ; length++) {
       const precedence = precedences.get(tokens.peek().kind);
       if (precedence === undefined || precedence < precedenceMin) return left;
@@ -114,7 +127,7 @@ function parseOperand(tokens: TokenStream): DurationExpression {
   switch (token.kind) {
     case '+':
     case '-':
-      return parseSigned(tokens);
+      return parseSigned(tokens, tokens.take());
     case 'step':
     case 'range': {
       tokens.take();
@@ -145,8 +158,7 @@ function parseOperand(tokens: TokenStream): DurationExpression {
   throw tokens.unexpected();
 }
 
-function parseSigned(tokens: TokenStream): DurationExpression {
-  const sign = tokens.take();
+function parseSigned(tokens: TokenStream, sign: Token): DurationExpression {
   // A sign has the precedence of "*": -2^2 is -(2^2).
   const operand = parseDurationExpression(tokens, 3);
   if (operand.kind === 'number') return checkRange(tokens, sign, signed(sign, operand));

@@ -203,6 +203,8 @@ test('duration expressions use the step and the range of the query', () => {
   assert.equal(resolved('topk(2, -(sum(a offset (2 * 1m)))) + 1'), 'topk(2, -(sum(a offset 2m))) + 1');
   assert.equal(resolved('(rate(a[5m] offset (30s)) + 1)[range():]'), '(rate(a[5m] offset 30s) + 1)[1h:]');
   assert.equal(resolved('(a offset (1s))[5m:] @ 5'), '(a offset 1s)[5m:] @ 5.000');
+  assert.equal(resolved('a offset --5m + 1m'), 'a offset 6m');
+  assert.equal(resolved('a offset -5m + 1m'), 'a offset -5m + 1m');
   const plain = parseExpression('topk(2, -(sum(rate(a[5m] offset 1m)))) / max_over_time(b[1h:])');
   assert.equal(resolveDurations(plain, { stepMs: 0, rangeMs: 0 }), plain);
   assert.equal(errorOf(() => resolved('a[1m - 5m]')).message, 'PROMQL_DURATION: 2:9: duration must be greater than 0');

@@ -103,7 +103,7 @@ function durationExpressionText(expression: DurationExpression): string {
       return `(${durationExpressionText(expression.expression)})`;
     case 'duration-operation': {
       const right = durationExpressionText(expression.right);
-      if (!expression.left) return `${expression.operator}${right}`;
+      if (!expression.left) return expression.operator === '-' ? `-${right}` : right;
       const left = durationExpressionText(expression.left);
       const isCall = expression.operator === 'min_of' || expression.operator === 'max_of';
       return isCall ? `${expression.operator}(${left}, ${right})` : `${left} ${expression.operator} ${right}`;
