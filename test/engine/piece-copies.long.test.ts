@@ -13,6 +13,7 @@ import { SimRandom } from '../../sim/random.ts';
 import { BucketStore } from '../bucket/store.ts';
 import { histogramSample, labelsOf, modules, readAll, type Sample } from '../crash/world.ts';
 import { histograms } from '../long-range/history.ts';
+import { oneLane } from '../support/lanes.ts';
 import { Member, oldWindow, quiet, wholeWindow } from './piece-members.ts';
 
 const timesMs = Array.from({ length: 300 }, (_, i) => oldWindow.startMs + dayMs + 2 * i * minuteMs);
@@ -29,8 +30,8 @@ function extentFor({ storage }: Pick<Member, 'storage'>, labels = labelsOf(0)): 
   return { ...wholeWindow, partitions: wholeWindow.partitions.filter((partition) => partition !== other) };
 }
 
-async function holding(samples: readonly Sample[]): Promise<Member> {
-  const member = await Member.start();
+async function holding(samples: readonly Sample[], lanes?: typeof oneLane): Promise<Member> {
+  const member = await Member.start(new SimDisk(), {}, lanes);
   await member.hold(samples);
   return member;
 }
@@ -59,7 +60,7 @@ function rollupsOf(part: Part, series: string) {
 test('floats and histograms come with their rollups, and only histograms are decoded', async (t) => {
   const next = histograms(new SeededRandom(1), 2 * minuteMs);
   const wanted = [...floatsOf(1, 2), ...timesMs.map((timeMs) => histogramSample(3, timeMs, next()))];
-  const sender = await holding([...floatsOf(0), ...wanted]);
+  const sender = await holding([...floatsOf(0), ...wanted], oneLane);
   const { receiver, decoded } = await fillFrom(t, () => sender.make(extentFor(sender)));
   assert.deepEqual([await readAll(receiver), decoded], [valuesOf(wanted), ['3']]);
   for (const series of ['1', '2', '3'])
@@ -129,7 +130,7 @@ test('a moved part is copied out of the bucket in a few requests, and arrives as
 });
 
 test('a rotten page is not sent on', async () => {
-  const sender = await holding(floatsOf(0, 1, 2));
+  const sender = await holding(floatsOf(0, 1, 2), oneLane);
   sender.disk.open('parts/1/pages', 'write').write(Uint8Array.of(0xa5, 0xa5), 100);
   await assert.rejects(sender.make(extentFor(sender)), { code: 'PART_CORRUPT' });
   assert.deepEqual(sender.temporaryNames, []);

@@ -37,10 +37,14 @@ export class Member implements World {
     store.onLogCut = () => new Uint8Array();
   }
 
-  static async start(disk = new SimDisk(), memory: Partial<CompactorMemory> = {}): Promise<Member> {
+  static async start(
+    disk = new SimDisk(),
+    memory: Partial<CompactorMemory> = {},
+    lanes = nextLaneLimits(),
+  ): Promise<Member> {
     const clock = new SimClock(startMs);
     const wire = { bodyBytesMax: 256 * kib, decompressedBytesMax: 256 * kib, cacheBytesMax: 64 * kib };
-    const limits = { headBytesMax: 16 * mib, wire, ...nextLaneLimits() };
+    const limits = { headBytesMax: 16 * mib, wire, ...lanes };
     const ports = { disk, clock, log: quiet, modules, random: new SimRandom(1) };
     const opened = await clock.runUntil(
       openReplicaStorage({ ...ports, retention: { timeMs: 999 * dayMs }, limits, memory }),
