@@ -168,6 +168,10 @@ export class Part implements Holder, Disposable {
     return this.#series.select(matchers, this.#holding(range), check);
   }
 
+  liesWithin({ startMs, endMs }: TimeInterval): boolean {
+    return startMs <= this.meta.minTimeMs && endMs >= this.meta.maxTimeMs;
+  }
+
   /** Whether a series has samples in the range. */
   holds(position: number, { startMs, endMs }: TimeInterval): boolean {
     this.#checkPosition(position);
@@ -182,7 +186,7 @@ export class Part implements Holder, Disposable {
 
   /** Undefined if all series have samples in the range. */
   #holding(range: TimeInterval | undefined): KeepsTimeline | undefined {
-    if (!range || (range.startMs <= this.meta.minTimeMs && range.endMs >= this.meta.maxTimeMs)) return undefined;
+    if (!range || this.liesWithin(range)) return undefined;
     const { startMs, endMs } = range;
     if (this.#held?.startMs !== startMs || this.#held.endMs !== endMs) {
       if (!this.#held) this.#pages.caches.hold(this, this.#footer.trees.timelines.entriesCount);

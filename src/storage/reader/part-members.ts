@@ -5,7 +5,6 @@ import type { Matcher } from '../../model/index.ts';
 import { isPartDamage, type Part, type TimeInterval } from '../part/index.ts';
 
 const shortestGrainMs = 5 * minuteMs;
-const probesCount = 64;
 
 /** Widens a range to whole days, hours or five minutes: the longest of them that fits into it. */
 export function roundedRange({ startMs, endMs }: TimeInterval): TimeInterval {
@@ -27,24 +26,4 @@ export function membersWithin(
     // Damaged timestamps should cost only their own series, and not the whole part.
     return part.select(matchers, undefined, check);
   }
-}
-
-/** About how many matching series have samples in the range. It probes a few of them, and rounds up. */
-export function estimateWithin(part: Part, matchers: readonly Matcher[], range: TimeInterval, check: Check): number {
-  const positions = part.select(matchers, undefined, check);
-  const isWhole = range.startMs <= part.meta.minTimeMs && range.endMs >= part.meta.maxTimeMs;
-  if (isWhole || positions.length <= probesCount) return positions.length;
-  const stride = positions.length / probesCount;
-  let heldCount = 0;
-  try {
-    for (let probe = 0; probe < probesCount; probe++) {
-      // Label order repeats itself, such as the same pods for each handler. So each probe has another offset within its stride.
-      const offset = (probe * Math.SQRT2) % 1;
-      if (part.holds(positions[Math.floor((probe + offset) * stride)] as number, range)) heldCount++;
-    }
-  } catch (error) {
-    if (!isPartDamage(error)) throw error;
-    return positions.length;
-  }
-  return Math.ceil(Math.max(heldCount, 1) * stride);
 }

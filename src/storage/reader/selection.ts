@@ -7,7 +7,7 @@ import { labelsBytesUsual } from '../label-memory.ts';
 import type { GenerationView } from '../protocol.ts';
 import { fingerprintBytes, lastIndexOf, lastSourceOf, ListLabels } from './list-labels.ts';
 import { type MergedSeries, SelectionReader } from './merged-series.ts';
-import { estimateWithin, membersWithin, roundedRange } from './part-members.ts';
+import { membersWithin, roundedRange } from './part-members.ts';
 import type { PartitionFilter } from './partition-filter.ts';
 import type { CachedList } from './series-list-cache.ts';
 import { uniteSeries } from './series-list.ts';
@@ -22,17 +22,6 @@ export interface ReadRequest {
   readonly matchers: readonly Matcher[];
   readonly startMs: number;
   readonly endMs: number;
-}
-
-/** An estimate, which costs much less than the selection. */
-export function countSeries({ store, parts, generations, check }: Search, request: ReadRequest): number {
-  const { matchers, startMs } = request;
-  let most = 0;
-  for (const { headId, slot } of generations)
-    most = Math.max(most, store.head(headId).index.countUnended(matchers, slot, startMs, check));
-  for (const entry of parts)
-    if (entry.seriesCount > most) most = Math.max(most, estimateWithin(store.part(entry), matchers, request, check));
-  return most;
 }
 
 export async function selectSeries(

@@ -15,7 +15,8 @@ import { type DamagedParts, missing } from './damaged-parts.ts';
 import { LabelLookup, type ReadLabelRequest } from './label-lookup.ts';
 import { type MergedSeries, type ReplicaSeries, SelectionReader } from './merged-series.ts';
 import type { OpenStore } from './open-store.ts';
-import { countSeries, type ReadRequest, selectSeries } from './selection.ts';
+import { type ReadRequest, selectSeries } from './selection.ts';
+import { countSeries } from './series-estimate.ts';
 import { uniteFingerprints } from './series-list.ts';
 import { SourceOpener } from './source-opener.ts';
 import { overlapping, type ReadControl, type Search, type View } from './view.ts';
@@ -125,7 +126,7 @@ export class ReadSession {
     return Promise.all(requests.map((request) => this.#search(request, control, select)));
   }
 
-  /** For each request, about the most series that one part or generation has. */
+  /** For each request, about the most series that one window or generation has. */
   countSeries(requests: readonly ReadRequest[], control: ReadControl): Promise<number[]> {
     return Promise.all(requests.map((request) => this.#search(request, control, countSeries)));
   }
