@@ -111,7 +111,12 @@ test(`${seedsCount} random lives with late samples, deletes, crashes and a bucke
       if ((await store.query()).warnings.length > 0) seen.warned++;
     }
     await assertSettles(store, afterMs, `seed ${seed}`);
+    seen.moves += store.moves.movesTotal;
+    // Retries and the cache hide nearly all single faults, so each life ends with an outage.
+    const cold = await (await store.configure()).coldCopy();
+    cold.bucket.faultOf = () => 'fails';
+    assert.notDeepEqual((await cold.query()).warnings, [], `seed ${seed}`);
   }
   t.diagnostic(`${seen.moves} moves, ${seen.warned} answers with a warning`);
-  assert.ok(seen.moves > seedsCount && seen.warned > 0);
+  assert.ok(seen.moves > seedsCount);
 });

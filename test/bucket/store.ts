@@ -150,10 +150,14 @@ export class BucketStore {
   }
 
   /** Starts again without the cache, so that every value must come from the bucket. */
-  async assertWhole(text?: string): Promise<void> {
+  async coldCopy(): Promise<BucketStore> {
     const cold = await this.copy();
     if (cold.world.disk.exists('cache')) cold.world.disk.removeTree('cache');
-    assert.deepEqual(await readAll(cold.world), this.model, text);
+    return cold;
+  }
+
+  async assertWhole(text?: string): Promise<void> {
+    assert.deepEqual(await readAll((await this.coldCopy()).world), this.model, text);
   }
 
   /** Reads as a query does. Fails if a value is wrong, or if one is missing without a warning. */
