@@ -125,17 +125,35 @@ export class Day {
   async round(hasMemberEvent: boolean, worldEventsCount = eventsPerRound): Promise<void> {
     const wasDisturbed = this.#ofMembers?.isFault === true;
     await this.#ofMembers?.end?.();
+    await this.#endOutages();
     this.#isMemberEventNear = hasMemberEvent;
     if (hasMemberEvent) await this.#rolloutEnded;
     this.#ofMembers = hasMemberEvent ? await this.#happen(this.#memberDeck) : undefined;
     this.#isMemberEventNear = false;
     this.#isDisturbed = wasDisturbed || this.#ofMembers?.isFault === true;
-    this.#eventsScraped = sleep(3 * this.load.size.scrapeIntervalMs);
+    this.#eventsScraped = this.#twoScrapes();
     for (const { end } of this.#ofWorld.reverse()) await end?.();
     this.#ofWorld = [];
     while (this.#ofWorld.length < worldEventsCount) this.#ofWorld.push(await this.#happen(this.#worldDeck));
     await this.#publish(this.#ofMembers?.fileDelaysMs);
     await this.#judge();
+  }
+
+  /**
+   * A target that comes back gets two samples in every server before its labels can change. Servers read new files seconds apart, so
+   * otherwise only some of them would have a rate under the old labels, and would keep it for five minutes.
+   */
+  async #endOutages(): Promise<void> {
+    const outages = this.#ofWorld.filter(({ isOutage }) => isOutage);
+    if (outages.length === 0) return;
+    this.#ofWorld = this.#ofWorld.filter(({ isOutage }) => !isOutage);
+    this.#eventsScraped = this.#twoScrapes();
+    for (const { end } of outages.reverse()) await end?.();
+    await this.#eventsScraped;
+  }
+
+  #twoScrapes(): Promise<void> {
+    return sleep(3 * this.load.size.scrapeIntervalMs);
   }
 
   /** Ends the events of the last round, and compares once more. */

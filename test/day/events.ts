@@ -22,6 +22,8 @@ export interface Happening {
   readonly end?: () => unknown;
   /** It disturbs the cluster, which may then warn. */
   readonly isFault?: boolean;
+  /** Targets are down until its end. */
+  readonly isOutage?: boolean;
   /** How long each member waits for the files that change next. */
   readonly fileDelaysMs?: ReadonlyMap<Server, number>;
 }
@@ -41,7 +43,7 @@ function passing<Key extends keyof Exporter>(
   text: string,
   key: Key,
   change: (before: Exporter[Key]) => Exporter[Key],
-): DayEvent {
+): (scene: Scene) => Happening {
   return (scene) => {
     const target = anyTarget(scene);
     const before = target[key];
@@ -69,7 +71,7 @@ const ofTargets: readonly DayEvent[] = [
   (scene) => {
     const target = anyTarget(scene);
     target.stop();
-    return { text: `${target.name} dies`, end: () => target.start() };
+    return { text: `${target.name} dies`, isOutage: true, end: () => target.start() };
   },
   async (scene) => ({ text: `${(await anyTarget(scene).start()).name} restarts` }),
   async ({ random, load }) => {
@@ -79,7 +81,7 @@ const ofTargets: readonly DayEvent[] = [
     load.pods[load.pods.indexOf(old)] = pod;
     return { text: `${pod.name} is upgraded, and moves to ${pod.ip}`, end: () => old.stop() };
   },
-  passing('hangs', 'isHanging', () => true),
+  (scene) => ({ ...passing('hangs', 'isHanging', () => true)(scene), isOutage: true }),
   passing('grows tenfold', 'queuesCount', (count) => 10 * count),
   passing('has a long queue', 'isCongested', () => true),
   passing('has the metrics of a batch', 'hasBatchMetrics', () => true),
@@ -150,7 +152,8 @@ export const worldEvents: readonly DayEvent[] = [
   ...ofRules,
   ({ load: { names } }) => {
     names.silentZone = branchZone;
-    return { text: `the name server is silent for *${branchZone}`, end: () => (names.silentZone = undefined) };
+    const end = (): void => (names.silentZone = undefined);
+    return { text: `the name server is silent for *${branchZone}`, isOutage: true, end };
   },
   ({ sender }) => {
     sender.isAway = true;
