@@ -152,7 +152,6 @@ export type IngesterForReader = {
 
 /** What a reader can call on the compactor. */
 export type CompactorForReader = {
-  readonly hello: (argument: Record<string, never>) => Catalog;
   /** The reader no longer uses any version before this one. */
   readonly inUse: (argument: { oldestVersion: number }) => void;
   /** The reader failed to read something in this part. */
@@ -161,5 +160,6 @@ export type CompactorForReader = {
 
 /** What the compactor can call on a reader. */
 export type ReaderForCompactor = {
+  /** Gives the current catalog when the reader is connected, and then every later one. */
   readonly catalog: (catalog: Catalog) => void;
 };

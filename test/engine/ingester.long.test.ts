@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { dayMs, hourMs, mib, minuteMs } from '../../src/base/index.ts';
 import { Matcher, SampleBuffer } from '../../src/model/index.ts';
+import { createInlineChannel } from '../../src/ports/index.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { listSegments } from '../../src/storage/log/log-reader.ts';
 import { SimDisk } from '../../sim/disk.ts';
@@ -275,13 +276,11 @@ suite('snapshots', () => {
   test('a reader that has died keeps nothing from being removed', async () => {
     const world = await openWorld(new SimDisk());
     await write(world, [sample(1, startMs, 1)]);
-    const { createInlineChannel } = await import('../../src/ports/index.ts');
     const [channel, ours] = createInlineChannel();
-    const [compactorEnd, ours2] = createInlineChannel();
+    const [compactorEnd] = createInlineChannel();
     const detachIngester = world.storage.ingester.serve(channel);
     const detachCompactor = world.storage.compactor.serve(compactorEnd);
     ours.post({ kind: 'call', id: 1, method: 'snapshot', argument: { knownHeadIds: [] } });
-    ours2.post({ kind: 'call', id: 1, method: 'hello', argument: {} });
     await world.clock.advance(1);
     await flush(world);
     assert.equal(world.storage.ingester.status().generationsCount, 2, 'the flushed generation is pinned');

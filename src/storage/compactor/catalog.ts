@@ -48,7 +48,6 @@ export class CatalogVersions {
 
   serve(channel: Channel, onSuspect: (partId: number) => void): () => void {
     const handlers: Served<CompactorForReader> = {
-      hello: () => this.#current,
       inUse: ({ oldestVersion }) => {
         reader.oldestVersion = oldestVersion;
         this.#deleteUnused();
@@ -58,6 +57,8 @@ export class CatalogVersions {
     const peer = new RpcPeer<ReaderForCompactor>(channel, handlers);
     const reader: Reader = { peer, oldestVersion: this.#current.version };
     this.#readers.add(reader);
+    // The reader does not have to ask. By the time its thread has started, this one may be in a flush, and answer nothing.
+    peer.notify('catalog', this.#current);
     return () => {
       this.#readers.delete(reader);
       this.#deleteUnused();

@@ -1,5 +1,5 @@
 // How a thread reads the storage. Each query runs in a session (session.ts) with a consistent snapshot.
-import { type Check, noCheck, RpcPeer, type Served } from '../../base/index.ts';
+import { type Check, noCheck, present, RpcPeer, type Served } from '../../base/index.ts';
 import type { TsdbStatus } from '../contracts.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { isPartDamage, type Part } from '../part/index.ts';
@@ -13,18 +13,21 @@ import { seriesCountOfPart, tsdbStatus } from './tsdb-status.ts';
 export class Reader extends OpenStore {
   readonly #seriesCounts = new WeakMap<Part, number>();
 
+  /** Resolves when the first catalog has arrived. */
   static async open(options: ReaderOptions): Promise<Reader> {
+    const first = Promise.withResolvers<void>();
     // The compactor may send a newer catalog before the reader exists.
     const received: { catalog?: Catalog; reader?: Reader } = {};
     const handlers: Served<ReaderForCompactor> = {
       catalog: (catalog) => {
         received.catalog = catalog;
         received.reader?.setCatalog(catalog);
+        first.resolve();
       },
     };
     const compactor = new RpcPeer<CompactorForReader>(options.compactor, handlers);
-    const first = await compactor.call('hello', {});
-    received.reader = new Reader(options, compactor, received.catalog ?? first);
+    await first.promise;
+    received.reader = new Reader(options, compactor, present(received.catalog, 'the first catalog'));
     return received.reader;
   }
 
