@@ -66,7 +66,6 @@ export const nightlyStages = (seed) => [
   [
     `trial day long ${seed}`,
     `trial cluster alerts ${seed}`,
-    `trial day ${seed} 10`,
     `trial day operator ${seed}`,
     'test:lanes',
     `trial cluster long ${seed}`,
@@ -91,6 +90,7 @@ export const nightlyStages = (seed) => [
   [`trial cluster wide ${seed}`],
   [`trial cluster overload ${seed}`],
   [`trial cluster twenty ${seed}`],
+  [`trial day ${seed} 10`],
   ['trial day leaks'],
   ['trial scrape'],
   ['trial neighbour'],
