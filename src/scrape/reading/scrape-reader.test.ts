@@ -10,6 +10,9 @@ import { layoutEntries } from '../../wasm/index.ts';
 import { StaleMarkers } from '../markers.ts';
 import { readingOf } from '../../../test/fixtures/scrape/reading.ts';
 
+const typesWithBounds = (answer: Buffer): string =>
+  String(answer.toString('latin1').match(/^# TYPE .*(?:histogram|summary)$/gm));
+
 for (const [stream, format] of (['text', 'openmetrics', 'protobuf'] as const).entries()) {
   test(`${format}, also damaged, gives the same with the layout of an earlier answer as without`, async () => {
     const random = testRandom(stream + 1);
@@ -18,7 +21,10 @@ for (const [stream, format] of (['text', 'openmetrics', 'protobuf'] as const).en
       const [exporter, read] = [new RandomExporter(random, 't', 1e12, format), readingOf(randomJob(random))];
       const { layout } = await read(exporter.next(), undefined, contentTypes[format]);
       for (let count = 0; count < 15; count++) {
-        const answer = count % 4 === 0 ? exporter.next() : damaged(random, exporter.next());
+        const whole = exporter.next();
+        const answer = count % 4 === 0 ? whole : damaged(random, whole);
+        // The next test shows what the layout changes in that case.
+        if (typesWithBounds(answer) !== typesWithBounds(whole)) continue;
         const [fresh, known] = [
           await read(answer, undefined, contentTypes[format]),
           await read(answer, layout, contentTypes[format]),
@@ -37,6 +43,14 @@ for (const [stream, format] of (['text', 'openmetrics', 'protobuf'] as const).en
     assert.equal(outcomes.size, 2);
   });
 }
+
+test('as in Prometheus, a known series keeps the spelling of its bound when its type goes', async () => {
+  const read = readingOf();
+  const untyped = 'a{quantile="0.50"} 1\n';
+  const { layout } = await read(`# TYPE a summary\n${untyped}`);
+  assert.deepEqual((await read(untyped, layout)).lines, ['a{instance="i", job="j", quantile="0.5"} 1']);
+  assert.deepEqual((await read(untyped)).lines, ['a{instance="i", job="j", quantile="0.50"} 1']);
+});
 
 test('the kernel reads numbers to the last bit, in an answer of many chunks', async () => {
   const random = testRandom(4);
