@@ -130,6 +130,27 @@ test('a target that moves back is not held at the address that one member still 
   }
 });
 
+/** The old address has ended, and its markers wait for the first scrape of the new one. About one placement in twenty is like that. */
+async function clusterWithWaitingMarkers() {
+  const isWaiting = ({ process }: SimMember): boolean => process?.scraper?.context.counts.ending === 1;
+  for (let seed = 1; seed <= 200; seed++) {
+    const cluster = await clusterOf(seed, 3);
+    for (const member of cluster.members) cluster.discover(member, 1);
+    while (!cluster.historyOf('only_at_1')) {
+      if (cluster.members.some(isWaiting)) return cluster;
+      await cluster.pass(0.05);
+    }
+  }
+  return assert.fail('the new address is always scraped first');
+}
+
+test('a target that moves back while its markers wait for the new address gets none', async () => {
+  const { members, pass, discover, historyOf } = await clusterWithWaitingMarkers();
+  for (const member of members) discover(member, 0);
+  await pass(6);
+  assert.match(historyOf('address'), /^0+_?0{4,}$/);
+});
+
 test('the old address is scraped again if the new one is down, or the only member that has it dies', async () => {
   for (const seed of seeds) {
     const { first, pass, discover, shutDown, historyOf } = await clusterOf(seed, 3);

@@ -90,9 +90,9 @@ export class Scraper {
       rooms: { answers, layouts },
       counts: { up: 0, down: 0, missed: 0, takeovers: 0, samples: 0, underWay: 0, ending: 0 },
       isStopping: false,
-      twinsOf: ({ target }) =>
-        (this.#bySeries.get(seriesKeyOf(target)) ?? []).filter(
-          (run) => run.target.id !== target.id && this.runs.get(run.target.id) === run,
+      twinsOf: (own) =>
+        (this.#bySeries.get(seriesKeyOf(own.target)) ?? []).filter(
+          (run) => run !== own && this.runs.get(run.target.id) === run,
         ),
     };
     this.watch = new ScrapeWatch(this, ports);

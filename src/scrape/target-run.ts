@@ -35,7 +35,7 @@ export interface RunContext {
   readonly rooms: Readonly<Record<'answers' | 'layouts', SharedRoom>>;
   readonly counts: Record<'up' | 'down' | 'missed' | 'takeovers' | 'samples' | 'underWay' | 'ending', number>;
   isStopping: boolean;
-  /** Also those that have just gone. */
+  /** Also those that have just gone. For a run that has ended, also the next run of the same target. */
   twinsOf(run: TargetRun): TargetRun[];
 }
 
