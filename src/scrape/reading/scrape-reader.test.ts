@@ -13,6 +13,15 @@ import { readingOf } from '../../../test/fixtures/scrape/reading.ts';
 const typesWithBounds = (answer: Buffer): string =>
   String(answer.toString('latin1').match(/^# TYPE .*(?:histogram|summary)$/gm));
 
+/** The spelling of a bound depends on the type that its series had when it was first read. */
+function withBoundsAsNumbers({ labels, ...sample }: ReturnType<typeof writtenSamples>[number]) {
+  const pairs = labels.entries().map(([name, value]) => {
+    const isBound = (name === 'le' || name === 'quantile') && Number.isFinite(Number(value));
+    return [name, isBound ? Number(value) : value];
+  });
+  return { ...sample, pairs };
+}
+
 for (const [stream, format] of (['text', 'openmetrics', 'protobuf'] as const).entries()) {
   test(`${format}, also damaged, gives the same with the layout of an earlier answer as without`, async () => {
     const random = testRandom(stream + 1);
@@ -23,18 +32,15 @@ for (const [stream, format] of (['text', 'openmetrics', 'protobuf'] as const).en
       for (let count = 0; count < 15; count++) {
         const whole = exporter.next();
         const answer = count % 4 === 0 ? whole : damaged(random, whole);
-        // The next test shows what the layout changes in that case.
-        if (typesWithBounds(answer) !== typesWithBounds(whole)) continue;
         const [fresh, known] = [
           await read(answer, undefined, contentTypes[format]),
           await read(answer, layout, contentTypes[format]),
         ];
         const values = known.samples.filter(({ value }) => value !== 'stale');
-        assert.deepEqual(
-          [known.failure, known.seriesHash, values],
-          [fresh.failure, fresh.seriesHash, fresh.samples],
-          String(answer),
-        );
+        assert.equal(known.failure, fresh.failure, String(answer));
+        if (typesWithBounds(answer) === typesWithBounds(whole))
+          assert.deepEqual([known.seriesHash, values], [fresh.seriesHash, fresh.samples], String(answer));
+        else assert.deepEqual(values.map(withBoundsAsNumbers), fresh.samples.map(withBoundsAsNumbers), String(answer));
         assert.match(known.failure, /^$|^line \d+: |^"#|^the response |^at or after the metric |_limit of /);
         assert.ok(known.failure === '' || values.length === 0);
         outcomes.add(known.failure === '');
