@@ -71,6 +71,17 @@ async function clusterOf(seed: number, membersCount: number) {
   };
 }
 
+type Cluster = Awaited<ReturnType<typeof clusterOf>>;
+
+/** Tries placements until `prepare` has brought one into the situation that a test needs. */
+async function firstCluster(membersCount: number, prepare: (cluster: Cluster) => Promise<boolean>): Promise<Cluster> {
+  for (let seed = 1; seed <= 200; seed++) {
+    const cluster = await clusterOf(seed, membersCount);
+    if (await prepare(cluster)) return cluster;
+  }
+  return assert.fail(`no placement ${prepare.name}`);
+}
+
 const seeds = testSeeds(casesCount(4, 100));
 
 test('the old address is not scraped after the new one, whether it still responds or not', async () => {
@@ -95,18 +106,14 @@ test('the old address is not scraped after the new one, whether it still respond
 });
 
 /** Only the owners of the old address have found the new one, and none of them owns it. About one placement in four is like that. */
-async function clusterWithUnawareOwners() {
-  for (let seed = 1; seed <= 50; seed++) {
-    const cluster = await clusterOf(seed, 9);
-    for (const member of cluster.members.filter(ownsItsAddress)) cluster.discover(member, 1);
-    await cluster.pass(1);
-    if (!cluster.members.some(ownsItsAddress)) return cluster;
-  }
-  return assert.fail('the two addresses always share an owner');
+async function leavesOwnersUnaware({ members, discover, pass }: Cluster): Promise<boolean> {
+  for (const member of members.filter(ownsItsAddress)) discover(member, 1);
+  await pass(1);
+  return !members.some(ownsItsAddress);
 }
 
 test('if the addresses share no owner, the series pause without a marker until one owner finds the new address', async () => {
-  const { members, pass, discover, historyOf } = await clusterWithUnawareOwners();
+  const { members, pass, discover, historyOf } = await firstCluster(9, leavesOwnersUnaware);
   await pass(2);
   for (const member of members) {
     if (!members.some(ownsItsAddress)) discover(member, 1);
@@ -131,21 +138,17 @@ test('a target that moves back is not held at the address that one member still 
 });
 
 /** The old address has ended, and its markers wait for the first scrape of the new one. About one placement in twenty is like that. */
-async function clusterWithWaitingMarkers() {
-  const isWaiting = ({ process }: SimMember): boolean => process?.scraper?.context.counts.ending === 1;
-  for (let seed = 1; seed <= 200; seed++) {
-    const cluster = await clusterOf(seed, 3);
-    for (const member of cluster.members) cluster.discover(member, 1);
-    while (!cluster.historyOf('only_at_1')) {
-      if (cluster.members.some(isWaiting)) return cluster;
-      await cluster.pass(0.05);
-    }
+async function leavesMarkersWaiting({ members, discover, pass, historyOf }: Cluster): Promise<boolean> {
+  for (const member of members) discover(member, 1);
+  while (!historyOf('only_at_1')) {
+    if (members.some(({ process }) => process?.scraper?.context.counts.ending === 1)) return true;
+    await pass(0.05);
   }
-  return assert.fail('the new address is always scraped first');
+  return false;
 }
 
 test('a target that moves back while its markers wait for the new address gets none', async () => {
-  const { members, pass, discover, historyOf } = await clusterWithWaitingMarkers();
+  const { members, pass, discover, historyOf } = await firstCluster(3, leavesMarkersWaiting);
   for (const member of members) discover(member, 0);
   await pass(6);
   assert.match(historyOf('address'), /^0+_?0{4,}$/);
