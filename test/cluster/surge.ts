@@ -105,8 +105,9 @@ export class Surge {
         // A request that waited for a handshake would be overtaken by later ones.
         await connection.open();
         const dueMs = Math.floor((turnsCount++ * secondMs) / writesPerSecond / tickMs) * tickMs;
-        if (Math.max(dueMs, elapsedMs()) >= durationMs) return connection.close();
-        if (dueMs > elapsedMs()) await sleep(dueMs - elapsedMs());
+        const nowMs = elapsedMs();
+        if (Math.max(dueMs, nowMs) >= durationMs) return connection.close();
+        if (dueMs > nowMs) await sleep(dueMs - nowMs);
         const number = ++this.#sentCount;
         const metric = `${this.#prefix}_${this.#kind === 'new' ? number : index}`;
         sentCount++;
