@@ -111,3 +111,20 @@ test('a write that fails gives its place to the next', async () => {
   const fail = (): Promise<void> => admission.run('shop', () => Promise.reject(new Error('corrupt')));
   await Promise.all(Array.from({ length: 100 }, () => assert.rejects(fail, /corrupt/)));
 });
+
+/** Fills all places with writes that take so long, and returns how many writes begin at once after them. */
+async function placesAfterRound(tookMs: number): Promise<number> {
+  const { admission, clock } = new Coordinator();
+  const late = async (onDecoded: () => void): Promise<void> => {
+    await sleep(clock, tookMs);
+    onDecoded();
+  };
+  await clock.runUntil(Promise.all(Array.from({ length: 16 }, () => admission.run('shop', late))));
+  let begunCount = 0;
+  for (let count = 0; count < 16; count++) void admission.run('shop', () => new Promise(() => begunCount++));
+  return begunCount;
+}
+
+test('writes that are late together remove places in proportion to their delay', async () => {
+  assert.deepEqual(await Promise.all([400, 500, 800, 4_000].map(placesAfterRound)), [16, 13, 8, 2]);
+});

@@ -75,13 +75,13 @@ export class WriteAdmission {
   async run<Result>(tenant: string, write: (onDecoded: () => void) => Promise<Result>): Promise<Result> {
     if (this.#runningCount < this.#placesCount) this.#runningCount++;
     else await this.#wait(tenant);
-    const startedMs = this.#clock.monotonicMs();
+    const [startedMs, placesBefore] = [this.#clock.monotonicMs(), this.#placesCount];
     let decodingMs: number | undefined;
     try {
       return await write(() => (decodingMs = this.#clock.monotonicMs() - startedMs));
     } finally {
       // A body that could not be decoded says nothing about the load.
-      if (decodingMs !== undefined) this.#adapt(this.#clock.monotonicMs() - startedMs, decodingMs);
+      if (decodingMs !== undefined) this.#adapt(this.#clock.monotonicMs() - startedMs, decodingMs, placesBefore);
       this.#runningCount--;
       this.#fillPlaces();
     }
@@ -91,10 +91,13 @@ export class WriteAdmission {
    * Lateness alone is no overload: if disks or other members respond slowly, the same rate needs more writes at once. But every member has
    * a share of all writes, so the threads of an overloaded cluster are behind here too.
    */
-  #adapt(tookMs: number, decodingMs: number): void {
-    if (tookMs > lateMs && decodingMs > decodingShareMax * tookMs)
-      this.#placesCount = Math.max(placesMin, this.#placesCount - 1);
-    else if (this.#lines.size > 0) this.#placesCount += 1 / 4;
+  #adapt(tookMs: number, decodingMs: number, placesBefore: number): void {
+    if (tookMs > lateMs && decodingMs > decodingShareMax * tookMs) {
+      // Writes that run together are late together. Without this floor, one short pause would remove all places, and with them the
+      // batches that make writes cheap.
+      const placesInTime = Math.min(this.#placesCount, (placesBefore * lateMs) / tookMs);
+      this.#placesCount = Math.max(placesMin, placesInTime, this.#placesCount - 1);
+    } else if (this.#lines.size > 0) this.#placesCount += 1 / 4;
   }
 
   #wait(tenant: string): Promise<void> {
