@@ -82,3 +82,13 @@ test('in the formats of Prometheus, a value that was left out is not set', () =>
   assert.throws(() => file.parse(shape), /line 1: count/);
   assert.throws(() => read('name: x\ncount: many\n').parseLaxly(shape), /line 2: count: expected a whole number/);
 });
+
+test('a required key that is misspelt is reported as unknown, with its line', () => {
+  const schema = section({ entries: list(section({ count: integer, size: integer.optional() })) });
+  const mistakes = [
+    ['- size: 1\n  cuont: 2', /line 3: entries.0: cuont is unknown; expected count, size$/],
+    ['- count: x\n  szie: 2', /line 2: entries.0.count: expected a whole number$/],
+    ['- size: 1\n- count: 1\n  szie: 2', /line 2: entries.0.count: expected a whole number$/],
+  ] as const;
+  for (const [entries, message] of mistakes) assert.throws(() => read(`entries:\n${entries}`).parse(schema), message);
+});

@@ -169,7 +169,7 @@ export class ConfigFile {
   ): Value {
     const parsed = schema.safeParse(given);
     if (parsed.success) return parsed.data;
-    const [issue] = parsed.error.issues;
+    const issue = firstIssueOf(parsed.error.issues, given);
     const names = [...at, ...(issue?.path.map(String) ?? [])];
     const unknown = issue?.code === 'unrecognized_keys' ? issue.keys.slice(0, 1) : [];
     throw this.mistake([...names, ...unknown], issue?.message ?? 'invalid', subjectOf(names));
@@ -182,6 +182,14 @@ export class ConfigFile {
   #error(offset: number | undefined, what: string): TimbalaError {
     return new TimbalaError(this.#code, { place: this.#placeAt(offset), what });
   }
+}
+
+/** A misspelt key is both missing and unknown. The unknown one has a line, and its message lists the right spellings. */
+function firstIssueOf(issues: readonly z.core.$ZodIssue[], given: unknown): z.core.$ZodIssue | undefined {
+  const [first] = issues;
+  if (!first || valueIn(given, first.path.map(String)) !== undefined) return first;
+  const parent = first.path.slice(0, -1).join('.');
+  return issues.find(({ code, path }) => code === 'unrecognized_keys' && path.join('.') === parent) ?? first;
 }
 
 /** A quote or a bracket that is never closed makes all that follows wrong. The mistake is where it opens. */
