@@ -4,7 +4,7 @@ import type { NodeName } from '../../src/cluster/index.ts';
 import { partitionOf, type Sample } from './data.ts';
 import { type Case, series, Stage } from './stage.ts';
 
-/** A sample of the current window, which repair leaves alone. */
+/** A sample of the current window, which repair leaves alone unless a clock is hours ahead. */
 function recentSample({ cluster }: Stage): Sample {
   return { ...cluster.newSample(series), timestampMs: cluster.nowMs };
 }
@@ -116,9 +116,10 @@ export const ownersChangedAfterComparison: Case = async (seed, plant) => {
 /** The aggregator has become an owner again while it drops the partition. The samples go after the comparison, before the drop ends. */
 export const droppedAfterComparison: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 4);
-  await writeWithout(stage, [], stage.owner(1));
   const { state } = stage.node(stage.owner(0));
+  // No node begins a drop while it has a dirty mark, so the sample has to come later.
   state.beginDrop(partitionOf(series));
+  await writeWithout(stage, [], stage.owner(1));
   await aggregate(stage, () => stage.finish(state.store.dropPartition(partitionOf(series), 'all')));
   return stage.end();
 };
