@@ -59,6 +59,7 @@ const addedFormats: Readonly<Record<ReleaseVersion, string>> = {
   '0.3.0': 'metadata pieces census early documents horizons limits tenants',
   '0.4.0': 'scraping problems',
   '0.5.0': 'scraped generated',
+  '0.6.0': 'changes agreement',
 };
 
 function formatsOf(version: ReleaseVersion): Record<string, number> {

@@ -16,13 +16,15 @@ const releaseCommits = {
   '0.4.0': '351949ec4dd6e420c15e84749291e87194f1ad48',
   /** Calls itself 0.5.0-dev. */
   '0.5.0': 'e469fbb8006cbbf7be0a2e8c0000e105f424777e',
+  /** Calls itself 0.6.0-dev. */
+  '0.6.0': '2af770a697c3a7d8d2ddee24b36d1b7795506732',
 } as const;
 
 export type ReleaseVersion = keyof typeof releaseCommits;
 
 export const releaseVersions = Object.keys(releaseCommits) as ReleaseVersion[];
 
-export const lastReleaseVersion: ReleaseVersion = '0.5.0';
+export const lastReleaseVersion: ReleaseVersion = '0.6.0';
 
 function run(command: string, commandArguments: readonly string[], cwd: string, input?: Uint8Array): Buffer {
   const options = { cwd, maxBuffer: 1 << 30, ...(input ? { input } : {}) };
