@@ -1,7 +1,7 @@
 // Counts the samples of series in a range. If there are few samples, all are read. Otherwise, a sample of the series
 // represents the others.
 import { hasCode, yearMs } from '../base/index.ts';
-import { type Labels, Matcher, SampleBuffer } from '../model/index.ts';
+import { type Labels, LabelsSet, Matcher, SampleBuffer } from '../model/index.ts';
 import type { QueryControl, SelectedSeries } from '../promql/index.ts';
 import type { QueryContext } from './call.ts';
 import type { SeriesRequest, SeriesSample } from './series-sample.ts';
@@ -33,11 +33,13 @@ export async function countSamples(
   const readAll = async (selectors: SeriesRequest['selectors'], wanted: readonly Labels[]): Promise<CountedSamples> => {
     const requests = selectors.map((matchers) => ({ matchers, startMs, endMs }));
     // Several selectors may find the same series, and also series that are not in the sample.
-    const left = new Set(wanted.map((labels) => labels.key()));
+    const [sampled, counted] = [new LabelsSet(), new LabelsSet()];
+    for (const labels of wanted) sampled.add(labels);
     let samplesCount = 0;
     for (const selection of await view.ofEachServer.select(requests, control)) {
       for (const each of selection.series) {
-        if (left.delete(each.labels.key())) samplesCount += samplesOf(each, startMs, endMs, control);
+        if (sampled.has(each.labels) && counted.add(each.labels))
+          samplesCount += samplesOf(each, startMs, endMs, control);
       }
     }
     return { seriesCount: wanted.length, samplesCount };

@@ -67,14 +67,13 @@ export class Labels {
     return this.get(metricNameLabel);
   }
 
-  /** Two label sets have the same key exactly if they are equal. The key contains lengths, so it is unambiguous. */
+  /**
+   * Two label sets have the same key exactly if they are equal. The key contains lengths, so it is unambiguous. It is a copy of all text,
+   * and stays with this object, also in a cache. `LabelsSet` needs none.
+   */
   key(): string {
-    if (this.#key === undefined) {
-      let key = '';
-      for (const part of this.pairs) key += `${part.length}:${part}`;
-      this.#key = key;
-    }
-    return this.#key;
+    // `join` makes a flat string. With `+=`, V8 would keep a tree of all pieces, which is four times as large.
+    return (this.#key ??= this.pairs.map((part) => `${part.length}:${part}`).join(''));
   }
 
   /** The labels for whose names `keep` returns true. */
@@ -114,7 +113,10 @@ export class Labels {
   }
 
   equals(other: Labels): boolean {
-    return this === other || this.key() === other.key();
+    const { pairs } = this;
+    return (
+      this === other || (pairs.length === other.pairs.length && pairs.every((text, at) => text === other.pairs[at]))
+    );
   }
 
   /**

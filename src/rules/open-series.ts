@@ -2,9 +2,8 @@
 //
 // The node that writes a sample sees to it that one of the two follows. Another owner can't: it may have gone on without these results,
 // because both evaluated a slot, or this one was late, or has made up for a missed slot.
-import type { Labels } from '../model/index.ts';
+import { type Labels, unionOf } from '../model/index.ts';
 import type { RuleGroup } from './definitions.ts';
-import { unionOf } from './labels-set.ts';
 import type { EvaluationPorts } from './ports.ts';
 import { endsOf } from './results.ts';
 import { completionsOf, seriesAt } from './stored-state.ts';

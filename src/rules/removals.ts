@@ -6,7 +6,7 @@
 // completion of 0 tells the others. If none does, the series end with the look-back of queries. Each owner also ends the series that it
 // has left open (open-series.ts).
 import { errorMessage, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
-import { Labels, metricNameLabel } from '../model/index.ts';
+import { Labels, metricNameLabel, unionOf } from '../model/index.ts';
 import { ruleIdLabel, storedIdsOf } from './alerts.ts';
 import type { RulePorts } from './ports.ts';
 import { readProgress } from './progress.ts';
@@ -19,7 +19,6 @@ import {
   type RuleGroup,
   sinceName,
 } from './definitions.ts';
-import { unionOf } from './labels-set.ts';
 import { endsOf } from './results.ts';
 import { lookBackMs, completionOf, newestCompletions } from './stored-state.ts';
 

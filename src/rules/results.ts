@@ -1,10 +1,9 @@
 // What a rule makes of the result of its expression: recorded samples, or sightings of alerts. Errors have Prometheus's texts.
 import { minuteMs, TimbalaError } from '../base/index.ts';
-import { Labels, metricNameLabel } from '../model/index.ts';
+import { Labels, LabelsSet, metricNameLabel } from '../model/index.ts';
 import type { Sighting } from './alerts.ts';
 import type { ResultAdmission, RuleSample } from './contracts.ts';
 import type { AlertingRule, RecordingRule, RuleGroup } from './definitions.ts';
-import { LabelsSet } from './labels-set.ts';
 import type { EvaluationPorts } from './ports.ts';
 import { alertBytes } from './room.ts';
 import { Expansion } from './template/index.ts';

@@ -1,7 +1,7 @@
 // The whole cluster as a Queryable, for one query. The main thread plans the read and forwards the answers of other
 // nodes. The worker reads this node's share from its own reader, without encoding it.
 import { errorMessage, hasCode, sortChecked, utf8Text } from '../../base/index.ts';
-import { compareUtf8, decodeLabels, Labels, type ReadSegment } from '../../model/index.ts';
+import { compareUtf8, Labels, type ReadSegment } from '../../model/index.ts';
 import {
   CountedControl,
   type GrowthKernel,
@@ -17,6 +17,7 @@ import {
 import { labelsBytesUsual, type ReadSession } from '../../storage/index.ts';
 import { AnswerUnion } from './answer-union.ts';
 import { knownSeries } from './known-series.ts';
+import { ListedSeries } from './listed-series.ts';
 import { OwnerAggregation } from './owner-aggregation.ts';
 import { type Gathering, QueryReads, type QueryReadsOptions } from './query-reads.ts';
 import { SegmentSession } from './segment-session.ts';
@@ -183,20 +184,14 @@ export class ClusterSession implements Queryable {
     const found = await this.#labels(
       { ...asked, of: 'series', name: '', limit: request.limit },
       control,
-      () => new Map<string, Labels>(),
+      () => new ListedSeries(),
       {
-        own: async (into, share, attempt) => {
-          for (const labels of await share.series(request, attempt)) into.set(labels.key(), labels);
-        },
-        told: (into, text, attempt) => {
-          const labels = decodeLabels(text);
-          if (!into.has(labels.key())) attempt.addBytes(labelsBytesUsual);
-          into.set(labels.key(), labels);
-        },
+        own: async (into, share, attempt) => into.addOwn(await share.series(request, attempt)),
+        told: (into, text, attempt) => into.addTold(text, attempt),
       },
       partitions,
     );
-    return sortChecked([...found.values()], Labels.compare, () => control.check());
+    return sortChecked(found.all, Labels.compare, () => control.check());
   }
 
   /** The names of the owners of each series. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Labels } from '../model/index.ts';
+import { Labels } from './labels.ts';
 import { LabelsSet } from './labels-set.ts';
 
 // Among so many, some have the same hash.

@@ -1,5 +1,5 @@
 // A set of label sets that makes no keys. `Labels.key` would stay with each of them, and double the memory of a large result.
-import type { Labels } from '../model/index.ts';
+import type { Labels } from './labels.ts';
 
 /** FNV-1a, cut to what the engine stores without an allocation. */
 function hashOf({ pairs }: Labels): number {
@@ -11,9 +11,6 @@ function hashOf({ pairs }: Labels): number {
   return hash >> 2;
 }
 
-const areEqual = ({ pairs: a }: Labels, { pairs: b }: Labels): boolean =>
-  a.length === b.length && a.every((text, at) => text === b[at]);
-
 export class LabelsSet {
   readonly #byHash = new Map<number, Labels>();
   /** The keys of those whose hash another one has. */
@@ -24,14 +21,14 @@ export class LabelsSet {
     const hash = hashOf(labels);
     const known = this.#byHash.get(hash);
     if (!known) this.#byHash.set(hash, labels);
-    else if (areEqual(known, labels) || this.#others.has(labels.key())) return false;
+    else if (known.equals(labels) || this.#others.has(labels.key())) return false;
     else this.#others.add(labels.key());
     return true;
   }
 
   has(labels: Labels): boolean {
     const known = this.#byHash.get(hashOf(labels));
-    return known !== undefined && (areEqual(known, labels) || this.#others.has(labels.key()));
+    return known !== undefined && (known.equals(labels) || this.#others.has(labels.key()));
   }
 }
 
