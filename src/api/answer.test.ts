@@ -528,3 +528,30 @@ test('a search can be ended after the storage has listed the values', async () =
   const { text } = await ask('search_metric_names', 'search[]=up', { control }, testContext(queryable));
   assert.equal(JSON.parse(text).errorType, 'timeout');
 });
+
+test('federation adds the external labels that a series lacks, and keeps the newer of two that then are equal', async () => {
+  const queryable = new MemoryQueryable();
+  const stored: [Record<string, string>, timeMs: number][] = [
+    [{ job: 'a' }, 1000],
+    [{ job: 'a', cluster: 'west' }, 2000],
+    [{ job: 'a', cluster: 'east' }, 1100],
+    [{ job: 'b', zone: 'z' }, 1200],
+    [{ job: 'b', cluster: 'west' }, 1300],
+    [{ job: 'b' }, 2100],
+  ];
+  for (const [labels, timeMs] of stored)
+    queryable.append(
+      Labels.of({ __name__: 'up', instance: 'i', ...labels }),
+      Float64Array.of(timeMs),
+      Float64Array.of(1),
+    );
+  const federatedLabels = ['cluster', 'west', 'zone', 'z'];
+  const { text } = await ask('federate', 'match[]=up&match[]={job="a"}', { federatedLabels }, testContext(queryable));
+  assert.deepEqual(text.split('\n'), [
+    '# TYPE up untyped',
+    'up{cluster="east",instance="i",job="a",zone="z"} 1 1100',
+    'up{cluster="west",instance="i",job="a",zone="z"} 1 2000',
+    'up{cluster="west",instance="i",job="b",zone="z"} 1 2100',
+    '',
+  ]);
+});

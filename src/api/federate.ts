@@ -1,12 +1,16 @@
 // /federate: the latest sample of each matching series, for a Prometheus that scrapes it. As in Prometheus, samples are
 // valid for five minutes, and series that have ended are left out. Series without the label `instance` get an empty
 // one. Otherwise, a Prometheus with `honor_labels` would add its own.
-import { type Check, mapChecked, minuteMs, sortChecked } from '../base/index.ts';
+//
+// An answer holds only the stored labels and one sample of each series. External labels, escaped names and decoded histograms exist only
+// while their series is written.
+import { type Check, minuteMs, sortChecked } from '../base/index.ts';
 import {
   compareUtf8,
   customBoundsSchema,
   decodeHistogram,
   Labels,
+  LabelsSet,
   metricNameLabel,
   SampleBuffer,
 } from '../model/index.ts';
@@ -24,23 +28,31 @@ import {
 } from '../wire/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, type QueryContext } from './call.ts';
 import { withoutParameterName } from './discovery.ts';
-import { chooseExposition, escapeName, type ExpositionFormat } from './exposition-format.ts';
+import { chooseExposition, escapeName, type ExpositionFormat, type NameEscaping } from './exposition-format.ts';
 import { ChunkWriter } from './chunk-writer.ts';
 
 const lookbackMs = 5 * minuteMs;
-/** Approximate memory of a series' labels and value. The storage has the text of the labels anyway. */
+/** Memory of a `LatestSample` and of its places in lists. The selection has counted the labels. */
 const seriesBytes = 200;
+/** Memory of an encoded histogram besides its bytes. */
+const histogramBytes = 200;
 
-interface LatestSample extends Pick<FamilyMetric, 'timeMs' | 'value'> {
+interface LatestSample {
   readonly name: string;
+  /** As stored. */
   readonly labels: Labels;
   readonly type: MetricFamilyType;
+  readonly timeMs: number;
+  /** A float, or an encoded histogram. */
+  readonly value: number | Uint8Array;
+  /** The text format has no native histograms. Those with custom bounds become classic ones. */
+  readonly hasText: boolean;
 }
 
 interface Family {
   readonly name: string;
   readonly type: MetricFamilyType;
-  readonly metrics: readonly FamilyMetric[];
+  metrics(): Iterable<FamilyMetric>;
 }
 
 export async function answerFederate(
@@ -51,10 +63,11 @@ export async function answerFederate(
   const format = chooseExposition(call.acceptHeader);
   const control = call.control(undefined);
   const check = (): void => control.check();
-  const found = withLabels(await latestSamples(context, call, control), new Labels(call.federatedLabels ?? []), check);
+  const added = new Labels(call.federatedLabels ?? []);
+  const found = distinct(await latestSamples(context, call, control), added, check);
   // Throws if the client demands a complete answer. Otherwise missing samples can't be told: the format has no warnings.
   completeness(context, call);
-  const families = familiesOf(found, format, check);
+  const families = familiesOf(found, added, format, check);
   const chunks = format.kind === 'text' ? textChunks(families, context.numbers) : protobufChunks(families);
   return { chunks, headers: { 'content-type': format.contentType, vary: 'accept, accept-encoding' } };
 }
@@ -69,30 +82,44 @@ async function latestSamples(context: QueryContext, call: ApiCall, control: Quer
     }
   });
   const samples = new SampleBuffer(256, (additional) => control.addBytes(16 * additional));
-  /** By labels, because several selectors may match the same series. */
-  const found = new Map<string, LatestSample | undefined>();
+  const found: LatestSample[] = [];
+  // Several selectors may match the same series.
+  const seen = new LabelsSet();
   for (const { series } of await context.view.select(requests, control)) {
     for (const each of series) {
       control.check();
-      if (found.has(each.labels.key())) continue;
+      if (!seen.add(each.labels)) continue;
       const latest = latestOf(each, samples);
       control.countRead?.(samples.count + (samples.histograms?.timestampsMs.length ?? 0));
-      control.addBytes(seriesBytes);
-      found.set(each.labels.key(), latest);
+      control.addBytes(seriesBytes + (typeof latest?.value === 'object' ? histogramBytes + latest.value.length : 0));
+      if (latest) found.push(latest);
     }
   }
-  return [...found.values()].filter((latest) => latest !== undefined);
+  return found;
 }
 
-/** A series that was stored with these labels, and goes on without them, is one. Its newer sample counts. */
-function withLabels(found: LatestSample[], added: Labels, check: Check): LatestSample[] {
-  if (added.size === 0) return found;
-  const label = (each: LatestSample): LatestSample => ({
-    ...each,
-    labels: Labels.of([...added.entries(), ...each.labels.entries()]),
+/** Sorted by labels. A series that was stored with the `added` labels, and goes on without them, is one. Its newer sample counts. */
+function distinct(found: LatestSample[], added: Labels, check: Check): LatestSample[] {
+  const compare = (a: LatestSample, b: LatestSample): number => compareWithout(added, a.labels, b.labels);
+  sortChecked(found, (a, b) => compare(a, b) || a.timeMs - b.timeMs, check);
+  return found.filter((each, index) => {
+    check();
+    const next = found[index + 1];
+    return !next || compare(each, next) !== 0;
   });
-  const oldestFirst = sortChecked(mapChecked(found, label, check), (a, b) => a.timeMs - b.timeMs, check);
-  return [...new Map(mapChecked(oldestFirst, (each) => [each.labels.key(), each] as const, check)).values()];
+}
+
+/** Like `Labels.compare` for label sets without the pairs of `ignored`, but it copies neither. */
+function compareWithout(ignored: Labels, { pairs: a }: Labels, { pairs: b }: Labels): number {
+  const isIgnored = (pairs: readonly string[], at: number): boolean =>
+    at < pairs.length && ignored.get(pairs[at] as string) === pairs[at + 1];
+  for (let inA = 0, inB = 0; inA < a.length || inB < b.length;) {
+    if (a[inA] === b[inB] && a[inA + 1] === b[inB + 1]) [inA, inB] = [inA + 2, inB + 2];
+    else if (isIgnored(a, inA)) inA += 2;
+    else if (isIgnored(b, inB)) inB += 2;
+    else return compareUtf8(a[inA] ?? '', b[inB] ?? '') || compareUtf8(a[inA + 1] ?? '', b[inB + 1] ?? '');
+  }
+  return 0;
 }
 
 /** Undefined if there is no sample, if the series has ended, or if it has no name. */
@@ -105,54 +132,69 @@ function latestOf(series: SelectedSeries, samples: SampleBuffer): LatestSample |
   const floatMs = samples.timestampsMs[last] ?? Number.NEGATIVE_INFINITY;
   const histogramMs = samples.histograms?.timestampsMs.at(-1) ?? Number.NEGATIVE_INFINITY;
   if (histogramMs > floatMs) {
-    const histogram = decodeHistogram(samples.histograms?.encoded.at(-1) as Uint8Array);
-    const type = histogram.isGauge ? 'gauge histogram' : 'histogram';
-    return { name, labels, type, timeMs: histogramMs, value: histogram };
+    // A copy, because a view would keep the buffer of all samples.
+    const value = Uint8Array.from(samples.histograms?.encoded.at(-1) as Uint8Array);
+    const { isGauge, schema } = decodeHistogram(value);
+    const type = isGauge ? 'gauge histogram' : 'histogram';
+    return { name, labels, type, timeMs: histogramMs, value, hasText: schema === customBoundsSchema };
   }
   if (last < 0 || samples.isStale(last)) return undefined;
-  return { name, labels, type: 'untyped', timeMs: floatMs, value: samples.values[last] as number };
+  return { name, labels, type: 'untyped', timeMs: floatMs, value: samples.values[last] as number, hasText: true };
 }
 
 /** Sorted by name. If floats and histograms have the same name, each kind gets a family. */
-function familiesOf(found: LatestSample[], { kind, escaping }: ExpositionFormat, check: Check): Family[] {
-  // The text format has no native histograms. Those with custom bounds become classic ones.
-  const shown = found.filter(
-    ({ value }) => kind === 'protobuf' || typeof value === 'number' || value.schema === customBoundsSchema,
-  );
-  sortChecked(
-    shown,
-    (a, b) => compareUtf8(a.name, b.name) || compareUtf8(a.type, b.type) || Labels.compare(a.labels, b.labels),
-    check,
-  );
-  const families: { name: string; type: MetricFamilyType; stored: string; metrics: FamilyMetric[] }[] = [];
-  for (const { name, labels, type, timeMs, value } of shown) {
-    check();
-    let family = families.at(-1);
-    if (family?.stored !== name || family.type !== type) {
-      family = { name: escapeName(name, escaping), type, stored: name, metrics: [] };
-      families.push(family);
-    }
-    const texts = labels
-      .entries()
-      .filter(([label]) => label !== metricNameLabel)
-      .flatMap(([label, text]) => [escapeName(label, escaping), text]);
-    if (!labels.has('instance')) texts.push('instance', '');
-    family.metrics.push({ labels: texts, timeMs, value });
-  }
-  return families;
+function familiesOf(
+  found: readonly LatestSample[],
+  added: Labels,
+  { kind, escaping }: ExpositionFormat,
+  check: Check,
+): Iterable<Family> {
+  const compare = (a: LatestSample, b: LatestSample): number =>
+    compareUtf8(a.name, b.name) || compareUtf8(a.type, b.type);
+  const shown = found.filter(({ hasText }) => hasText || kind === 'protobuf');
+  sortChecked(shown, compare, check);
+  return runsOf(shown, compare).map((run) => ({
+    name: escapeName(run[0].name, escaping),
+    type: run[0].type,
+    metrics: () => run.values().map((each) => metricOf(each, added, escaping)),
+  }));
 }
 
-function* protobufChunks(families: readonly Family[]): Generator<Uint8Array<ArrayBuffer>> {
+/** The runs of equal items in a sorted list. */
+function* runsOf<Item>(sorted: readonly Item[], compare: (a: Item, b: Item) => number): Generator<[Item, ...Item[]]> {
+  let run: [Item, ...Item[]] | undefined;
+  for (const item of sorted) {
+    if (run && compare(run[0], item) === 0) run.push(item);
+    else {
+      if (run) yield run;
+      run = [item];
+    }
+  }
+  if (run) yield run;
+}
+
+function metricOf({ labels, timeMs, value }: LatestSample, added: Labels, escaping: NameEscaping): FamilyMetric {
+  const whole = added.entries().reduce((all, [name, text]) => (all.has(name) ? all : all.with(name, text)), labels);
+  const texts: string[] = [];
+  for (const [name, text] of whole.entries())
+    if (name !== metricNameLabel) texts.push(escapeName(name, escaping), text);
+  if (!whole.has('instance')) texts.push('instance', '');
+  return { labels: texts, timeMs, value: typeof value === 'number' ? value : decodeHistogram(value) };
+}
+
+function* protobufChunks(families: Iterable<Family>): Generator<Uint8Array<ArrayBuffer>> {
   const writer = new ChunkWriter();
   for (const { name, type, metrics } of families) {
-    writer.write(encodeMetricFamily(name, type, metrics));
-    if (writer.isFull) yield writer.take();
+    for (const piece of encodeMetricFamily(name, type, metrics)) {
+      writer.write(piece);
+      if (writer.isFull) yield writer.take();
+    }
   }
   yield writer.finish();
 }
 
 function* textChunks(
-  families: readonly Family[],
+  families: Iterable<Family>,
   numbers: Pick<typeof PromqlNumbers, 'formatGeneral'>,
 ): Generator<Uint8Array<ArrayBuffer>> {
   const writer = new ChunkWriter();
@@ -161,7 +203,7 @@ function* textChunks(
     writer.text(
       `# TYPE ${isClassicMetricName(name) ? name : quoteText(name)} ${type === 'untyped' ? 'untyped' : 'histogram'}\n`,
     );
-    for (const { labels, timeMs, value } of metrics) {
+    for (const { labels, timeMs, value } of metrics()) {
       const line = (suffix: string, shown: readonly string[], each: number): void =>
         writer.text(`${seriesText(name + suffix, shown)} ${numberText(each)} ${timeMs}\n`);
       if (typeof value === 'number') line('', labels, value);

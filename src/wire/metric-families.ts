@@ -1,6 +1,6 @@
 // Prometheus's protobuf exposition format (io/prometheus/client/metrics.proto), the only one in which a scrape can
 // return native histograms. Fields are written in the order of their numbers, as Prometheus does.
-import { ByteWriter } from '../base/index.ts';
+import { ByteWriter, kib } from '../base/index.ts';
 import { type Buckets, customBoundsSchema, type NativeHistogram } from '../model/index.ts';
 import { writeSpans } from './remote-write-histogram.ts';
 import { writeBytes, writeDouble, writeInteger, writeZigzag } from './field-writer.ts';
@@ -32,20 +32,40 @@ const negativeFields = { span: 9, count: 11 };
 const positiveFields = { span: 12, count: 14 };
 const bucketFields = { upperBound: 2, cumulativeCount: 4 };
 
-/** Returns the message with its length before it. */
-export function encodeMetricFamily(
+/** A family is yielded in pieces of about this size. */
+const pieceBytes = 256 * kib;
+
+/**
+ * Yields the message with its length before it. A piece is valid until the next one is taken. A family of several pieces is encoded twice,
+ * first for its length, so that it is never in memory as a whole. `metrics` must give the same each time.
+ */
+export function* encodeMetricFamily(
   name: string,
   type: MetricFamilyType,
-  metrics: readonly FamilyMetric[],
-): Uint8Array<ArrayBuffer> {
-  const family = new ByteWriter();
-  writeBytes(family, familyFields.name, name);
-  writeInteger(family, familyFields.type, typeValues[type]);
-  for (const metric of metrics) writeMessage(family, familyFields.metric, (message) => writeMetric(message, metric));
-  const delimited = new ByteWriter(family.length + 8);
-  delimited.uvarint(family.length);
-  delimited.bytes(family.view());
-  return delimited.view();
+  metrics: () => Iterable<FamilyMetric>,
+): Generator<Uint8Array> {
+  let [lengthBytes, last]: [number, Uint8Array] = [0, new Uint8Array()];
+  for (last of piecesOf(name, type, metrics())) lengthBytes += last.length;
+  const length = new ByteWriter();
+  length.uvarint(lengthBytes);
+  yield length.view();
+  yield* last.length === lengthBytes ? [last] : piecesOf(name, type, metrics());
+}
+
+function* piecesOf(name: string, type: MetricFamilyType, metrics: Iterable<FamilyMetric>): Generator<Uint8Array> {
+  const [piece, message, label] = [new ByteWriter(), new ByteWriter(), new ByteWriter()];
+  writeBytes(piece, familyFields.name, name);
+  writeInteger(piece, familyFields.type, typeValues[type]);
+  for (const metric of metrics) {
+    if (piece.length >= pieceBytes) {
+      yield piece.view();
+      piece.clear();
+    }
+    message.clear();
+    writeMetric(message, metric, label);
+    writeBytes(piece, familyFields.metric, message.view());
+  }
+  yield piece.view();
 }
 
 function writeMessage(into: ByteWriter, field: number, write: (message: ByteWriter) => void): void {
@@ -54,12 +74,13 @@ function writeMessage(into: ByteWriter, field: number, write: (message: ByteWrit
   writeBytes(into, field, message.view());
 }
 
-function writeMetric(message: ByteWriter, { labels, timeMs, value }: FamilyMetric): void {
+/** `label` is scratch space. */
+function writeMetric(message: ByteWriter, { labels, timeMs, value }: FamilyMetric, label: ByteWriter): void {
   for (let i = 0; i < labels.length; i += 2) {
-    writeMessage(message, metricFields.label, (label) => {
-      writeBytes(label, labelFields.name, labels[i] as string);
-      writeBytes(label, labelFields.value, labels[i + 1] as string);
-    });
+    label.clear();
+    writeBytes(label, labelFields.name, labels[i] as string);
+    writeBytes(label, labelFields.value, labels[i + 1] as string);
+    writeBytes(message, metricFields.label, label.view());
   }
   if (typeof value === 'number') {
     writeMessage(message, metricFields.untyped, (untyped) => writeDouble(untyped, untypedValueField, value));
