@@ -70,15 +70,20 @@ interface Shown {
   readonly rowsCount: number;
 }
 
+/** Of equal ranks, the earlier row comes first. It holds few rows at a time, because there may be ten pairs for each series. */
+function highest<Row>(rows: Iterable<Row>, count: number, rankOf: (row: Row) => number): Row[] {
+  let ranked: { readonly row: Row; readonly rank: number }[] = [];
+  const first = (): typeof ranked => ranked.sort((a, b) => b.rank - a.rank).slice(0, count);
+  for (const row of rows) if (ranked.push({ row, rank: rankOf(row) }) >= 2 * rowsMax) ranked = first();
+  return first().map(({ row }) => row);
+}
+
 function summary({ now, before }: Tallies, { order, label, rowsCount }: Shown): object {
-  const largest = <Row>(rows: readonly Row[], countOf: (row: Row, of: SeriesTally) => number): Row[] => {
-    const rankOf = (row: Row): number => countOf(row, now) - (order === 'growth' ? countOf(row, before) : 0);
-    const ranked = rows.map((row) => ({ row, rank: rankOf(row) })).sort((a, b) => b.rank - a.rank);
-    return ranked.slice(0, rowsCount).map(({ row }) => row);
-  };
+  const largest = <Row>(rows: Iterable<Row>, countOf: (row: Row, of: SeriesTally) => number): Row[] =>
+    highest(rows, rowsCount, (row) => countOf(row, now) - (order === 'growth' ? countOf(row, before) : 0));
   const labelNames = [...now.labelNames].filter((name) => name !== metricNameLabel);
-  const pairs = (label === '' ? labelNames : [label]).flatMap((name) =>
-    Array.from(now.valuesOf(name), (value) => ({ name, value })),
+  const pairs = Iterator.from(label === '' ? labelNames : [label]).flatMap((name) =>
+    Iterator.from(now.valuesOf(name)).map((value) => ({ name, value })),
   );
   const ofLabel = (name: string): object => ({
     label: name,
@@ -93,13 +98,13 @@ function summary({ now, before }: Tallies, { order, label, rowsCount }: Shown): 
     seriesCountBefore: before.seriesCount,
     metricsCount: now.metricsCount,
     metricsCountBefore: before.metricsCount,
-    metrics: largest([...now.valuesOf(metricNameLabel)], (metric, of) =>
-      of.seriesWithValue(metricNameLabel, metric),
-    ).map((metric) => ({
-      metric,
-      seriesCount: now.seriesWithValue(metricNameLabel, metric),
-      seriesCountBefore: before.seriesWithValue(metricNameLabel, metric),
-    })),
+    metrics: largest(now.valuesOf(metricNameLabel), (metric, of) => of.seriesWithValue(metricNameLabel, metric)).map(
+      (metric) => ({
+        metric,
+        seriesCount: now.seriesWithValue(metricNameLabel, metric),
+        seriesCountBefore: before.seriesWithValue(metricNameLabel, metric),
+      }),
+    ),
     labelsBySeries: largest(labelNames, (name, of) => of.seriesWith(name)).map(ofLabel),
     labelsByValues: largest(labelNames, (name, of) => of.valuesCount(name)).map(ofLabel),
     pairs: largest(pairs, ({ name, value }, of) => of.seriesWithValue(name, value)).map(({ name, value }) => ({

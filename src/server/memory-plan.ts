@@ -182,6 +182,11 @@ const budgetShares = { query: 0.7, rules: 0.1, reads: 0.1, small: 0.05 };
 const clusterReadsBytes = 32 * mib;
 /** The rest of a heap is for code, for caches, and for what a query does not count. */
 const heapShares = { query: 0.6, thread: 0.75 };
+/**
+ * The limit of a query worker's heap is so much higher than the heap that is planned for. V8 ends a thread at its limit, with all its
+ * queries, and the budget counts only estimates. The room costs memory only if these are too low.
+ */
+const queryHeapMargin = 1.5;
 
 function planQueries(
   queriesBytes: number,
@@ -288,7 +293,8 @@ export function planMemory(
   const requestBytesMax = part(shares.request, 32 * mib);
   const decoderBytes = decoderBytesPerRequestByte * requestBytesMax + fronts.seriesCacheBytesMax;
   const pieceIndexBytesMax = part(shares.pieceIndex, 2 * gib);
-  const query = heap(2048, 24);
+  const queryHeapMb = heap(2048, 24).maxOldGenerationSizeMb;
+  const query = { maxOldGenerationSizeMb: Math.floor(queryHeapMargin * queryHeapMb), maxYoungGenerationSizeMb: 24 };
   const rules = heap(2048, 8);
   const scrape = heap(4096, 8, scrapeBytesMax);
   return {
@@ -300,7 +306,7 @@ export function planMemory(
     ...writers,
     pieceIndexBytesMax,
     pieceCacheBytesMax: part(shares.pieceCache, 32 * mib),
-    ...planQueries(growing('queries'), query.maxOldGenerationSizeMb * mib, processorsCount, isClustered),
+    ...planQueries(growing('queries'), queryHeapMb * mib, processorsCount, isClustered),
     rulesBytesMax: rulesShareOfHeap * rules.maxOldGenerationSizeMb * mib,
     scrapeBytesMax,
     discoveryBytesMax: discoveryShareOfHeap * scrape.maxOldGenerationSizeMb * mib,
