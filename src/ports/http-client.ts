@@ -68,6 +68,8 @@ export interface AnswerListener {
 }
 
 export interface StreamingOptions extends Pick<ClientOptions, 'headers' | 'tls' | 'proxy'> {
+  /** Default: GET. */
+  readonly method?: 'GET' | 'HEAD';
   /** A Unix socket, which takes the place of the URL's host and of a proxy. */
   readonly socketPath?: string | undefined;
 }

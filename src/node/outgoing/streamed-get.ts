@@ -12,7 +12,7 @@ export const streamedGet: StreamingClient['get'] = (url, options, signal, listen
     const proxy = options.proxy && proxyFor(url, options.proxy, process.env, 'HTTP_NOT_SENT');
     const sent = startRequest(
       url,
-      { headers: options.headers, idleMs: hourMs, isLenient: true },
+      { method: options.method, headers: options.headers, idleMs: hourMs, isLenient: true },
       { tls: options.tls, proxy, socketPath: options.socketPath, isKept: true },
     );
     let received: IncomingMessage | undefined;

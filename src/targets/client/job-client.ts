@@ -37,6 +37,7 @@ type Headers = Readonly<Record<string, string>>;
 
 /** Files with tokens and certificates are read again after this time. */
 const settingsAgeMsMax = 2 * secondMs;
+const headerWaitMs = 5 * secondMs;
 const redirectsMax = 10;
 const redirects = new Set([301, 302, 303, 307, 308]);
 
@@ -98,12 +99,22 @@ export class JobClient {
     return proxy && this.#ports.confinement ? { ...settings, proxy: { ...proxy, isAnonymous: true } } : settings;
   }
 
-  /** The files and the token of this moment. */
-  async #access(signal: AbortSignal) {
+  async #currentSettings(signal: AbortSignal): Promise<ClientSettings> {
     const { clock } = this.#ports;
     if (!this.#settings || clock.monotonicMs() - this.#settings.readMs > settingsAgeMsMax)
       this.#settings = { ...(await untilAborted(this.#settingsOf(this.#given), signal)), readMs: clock.monotonicMs() };
-    const { tls, proxy, headers } = this.#settings;
+    return this.#settings;
+  }
+
+  /** The certificates and the proxy of this moment, for requests that others send on behalf of the job. */
+  async connection(): Promise<Pick<ClientSettings, 'tls' | 'proxy'>> {
+    const { tls, proxy } = await this.#currentSettings(new AbortController().signal);
+    return { tls, proxy };
+  }
+
+  /** The files and the token of this moment. */
+  async #access(signal: AbortSignal) {
+    const { tls, proxy, headers } = await this.#currentSettings(signal);
     const token = this.#token && { authorization: await untilAborted(this.#token.header(), signal) };
     const noteStatus = (status: number): void => {
       if (status === 401 && token) this.#token?.noteRefusal(token.authorization);
@@ -157,6 +168,33 @@ export class JobClient {
       url = next;
     }
     throw new Error(`the server redirects more than ${redirectsMax} times`);
+  }
+
+  /** A header of the response, whatever its status. Empty if there is none. Follows no redirect, and reads no body. */
+  async headerOf(method: 'GET' | 'HEAD', url: URL, name: string, stop: AbortSignal): Promise<string> {
+    const { client, clock, userAgent } = this.#ports;
+    const late = new AbortController();
+    const timer = clock.setTimer(headerWaitMs, () => late.abort(new Error('no response in time')));
+    const signal = AbortSignal.any([stop, late.signal]);
+    let value = '';
+    const onHead: AnswerListener['onHead'] = (_, header) => {
+      value = header(name);
+      return false;
+    };
+    try {
+      const { tls, proxy, own } = await this.#access(signal);
+      const options = {
+        method,
+        tls,
+        proxy,
+        socketPath: this.#socketPath,
+        headers: { 'user-agent': userAgent, ...own },
+      };
+      await client.get(url, options, signal, { onHead, onData() {} });
+      return value;
+    } finally {
+      timer.cancel();
+    }
   }
 
   /** For discoveries. The request also ends with `stop`. */

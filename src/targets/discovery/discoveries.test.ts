@@ -76,6 +76,59 @@ test('Consul is asked for named services directly, with the token of the environ
   assert.match([...asked].at(-1) ?? '', /^own /);
 });
 
+/** A daemon that serves the versions from ten before its own, behind a filter. */
+class DockerDaemon {
+  minor = 52;
+  allowed = /^/;
+  readonly served: string[] = [];
+
+  constructor(bench: ScrapeBench) {
+    const shop = { Id: 'a', Names: ['/shop'], NetworkSettings: { Networks: { n: { IPAddress: 'a' } } } };
+    bench.servers.set('docker', async ({ pathname }, { method = 'GET' }, _, listener) => {
+      if (!this.allowed.test(`${method} ${pathname}`)) return void listener.onHead(403, () => '');
+      const minor = Number(/^\/v1\.(\d+)/.exec(pathname)?.[1] ?? this.minor);
+      const status = minor <= this.minor && minor >= this.minor - 10 ? 200 : 400;
+      if (!listener.onHead(status, (name) => (name === 'api-version' ? `1.${this.minor}` : ''))) return undefined;
+      this.served.push(pathname);
+      return send(listener, pathname.endsWith('/networks') ? [] : [shop]);
+    });
+  }
+}
+
+const dockerJob = { docker_sd_configs: [{ host: 'tcp://docker' }] };
+
+for (const [what, allowed, minor, prefix] of [
+  ['everything', /^/, 52, '/v1.52'],
+  ['only HEAD for /_ping', /^HEAD \/_ping|^GET \/v1\.41/, 41, '/v1.41'],
+  ['only GET', /^GET \/(?:_ping|v1\.41)/, 41, '/v1.41'],
+  ['no /_ping, before an old daemon', /^GET \/v1/, 41, '/v1.41'],
+  ['no /_ping, before a new daemon', /^GET \/v1/, 70, '/v1.70'],
+  ['neither /_ping nor a version', /^GET \/(?:containers|networks)/, 52, ''],
+  ['/_ping, but no version', /^\w+ \/(?:_ping|containers|networks)/, 52, ''],
+] as const) {
+  test(`Docker's containers are found behind a filter that allows ${what}`, async () => {
+    const bench = new ScrapeBench();
+    const daemon = Object.assign(new DockerDaemon(bench), { allowed, minor });
+    await bench.run(1000, dockerJob);
+    assert.deepEqual([bench.instances, bench.problems], [['a:80'], '']);
+    assert.deepEqual(daemon.served, [`${prefix}/containers/json`, `${prefix}/networks`]);
+  });
+}
+
+test('a Docker daemon that is replaced by another version fails no refresh, and a closed filter is reported', async () => {
+  const bench = new ScrapeBench();
+  const daemon = new DockerDaemon(bench);
+  await bench.run(1000, dockerJob);
+  for (const minor of [70, 41]) {
+    daemon.minor = minor;
+    await bench.run(minuteMs);
+    assert.deepEqual([daemon.served.at(-1), bench.log.lines], [`/v1.${minor}/networks`, []]);
+  }
+  daemon.allowed = /_ping/;
+  await bench.run(minuteMs);
+  assert.match(bench.problems, /keeps its last ones: Docker at tcp:.*status 403/);
+});
+
 const podOf = (index: number, isTarget = true) => ({
   metadata: { name: `p${index}`, namespace: 'n', resourceVersion: '1', labels: { scrape: String(isTarget) } },
   spec: { containers: [{ name: 'c', ports: [{ containerPort: 1 + index }] }] },

@@ -1,10 +1,10 @@
-// Discovery of a Docker daemon's containers, with Prometheus's labels. Paths have no version, so the daemon answers in its own: each
-// refuses versions that are too old or too new for it, and all have the fields that are read here.
+// Discovery of a Docker daemon's containers, with Prometheus's labels.
 import * as z from 'zod';
 import { Labels } from '../../model/index.ts';
 import { JobClient } from '../client/job-client.ts';
 import type { DockerSettings } from '../discovery-keys.ts';
 import { maskedUrl } from '../secrets.ts';
+import { DockerApi } from './docker-api.ts';
 import {
   hostAndPort,
   ListedGroup,
@@ -48,8 +48,8 @@ const localInCluster =
 
 export function dockerSource(given: DockerSettings, jobPath: string, ports: SourcePorts): TargetSource {
   const [, socketPath] = /^unix:\/\/(.+)/.exec(given.host) ?? [];
-  const client = new JobClient(given, jobPath, ports, socketPath);
   const base = socketPath ? 'http://docker/' : given.host.replace(/^tcp/, 'http').replace(/\/?$/, '/');
+  const api = new DockerApi(new JobClient(given, jobPath, ports, socketPath), base);
   const filters = Array.from(
     Map.groupBy(given.filters, ({ name }) => name),
     ([name, all]) => [name, Object.fromEntries(all.flatMap(({ values }) => values.map((value) => [value, true])))],
@@ -59,7 +59,7 @@ export function dockerSource(given: DockerSettings, jobPath: string, ports: Sour
     const { success, data } = z
       .array(shape)
       .nullable()
-      .safeParse(await client.getJson(new URL(path, base), stop));
+      .safeParse(await api.getJson(path, stop));
     if (!success) throw new Error('the response is not from Docker; check host');
     return new Map(data?.map((item) => [item.Id, item]));
   };
