@@ -1,15 +1,11 @@
 // AwsDefaults of this machine. Every thread has this port, so it loads its code only when it is used.
 import { fallBackTo, secondMs, utf8Text } from '../base/index.ts';
-import type { AwsDefaults } from '../ports/index.ts';
+import { type AwsDefaults, awsEndpointKind } from '../ports/index.ts';
 
 const { env } = process;
 const loadKeys = () => import('./s3/access-keys.ts');
 
-async function regionOfProfile(profile: string): Promise<string> {
-  const path = env['AWS_CONFIG_FILE'] || `${env['HOME']}/.aws/config`;
-  const { readProfile } = await loadKeys();
-  return (await readProfile(path, profile || env['AWS_PROFILE'] || 'default'))['REGION'] ?? '';
-}
+const settingsOf = async (profile: string) => (await loadKeys()).profileSettings(profile);
 
 async function regionOfInstance(): Promise<string> {
   if ((env['AWS_EC2_METADATA_DISABLED'] || 'false') !== 'false') return '';
@@ -27,11 +23,17 @@ export const awsDefaults: AwsDefaults = {
   region: async (profile) =>
     env['AWS_REGION'] ||
     env['AWS_DEFAULT_REGION'] ||
-    (await regionOfProfile(profile).catch(fallBackTo(''))) ||
+    (await settingsOf(profile))['REGION'] ||
     regionOfInstance().catch(fallBackTo('')),
 
-  async keys(profile, region) {
+  endpointKind: async (profile) => awsEndpointKind(env, await settingsOf(profile)),
+
+  async keys(profile, region, connection) {
     const [{ chainOfAws }, { proxyFor }] = await Promise.all([loadKeys(), import('./outgoing/proxies.ts')]);
-    return chainOfAws(region, async (url) => ({ proxy: proxyFor(new URL(url), {}, env, 'HTTP_NOT_SENT') }), profile);
+    const routeTo = async (url: string) => {
+      const { tls, proxy = {} } = await connection();
+      return { tls, proxy: proxyFor(new URL(url), proxy, env, 'HTTP_NOT_SENT') };
+    };
+    return chainOfAws(region, routeTo, profile);
   },
 };

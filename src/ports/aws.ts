@@ -1,4 +1,6 @@
 // What a machine knows of its account at AWS, as AWS's own tools find it: in the environment, in profiles, and at the metadata address.
+import type { AwsEndpointKind } from './aws-endpoints.ts';
+import type { ClientOptions } from './http-client.ts';
 
 export interface AccessKeys {
   readonly accessKeyId: string;
@@ -10,6 +12,15 @@ export interface AccessKeys {
 export interface AwsDefaults {
   /** Empty if the machine has none. */
   region(profile: string): Promise<string>;
-  /** The function renews keys before they expire, and rejects if there are none. */
-  keys(profile: string, region: string): Promise<() => Promise<AccessKeys>>;
+  endpointKind(profile: string): Promise<AwsEndpointKind>;
+  /**
+   * The function renews keys before they expire, and rejects if there are none. It keeps keys that do not expire; a new function reads the
+   * files again. `connection` is asked before each request to STS or single sign-on. If it has no proxy, the environment decides. Metadata
+   * addresses are always asked directly.
+   */
+  keys(
+    profile: string,
+    region: string,
+    connection: () => Promise<Pick<ClientOptions, 'tls' | 'proxy'>>,
+  ): Promise<() => Promise<AccessKeys>>;
 }

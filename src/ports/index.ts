@@ -52,3 +52,4 @@ export type { IdleSettings, SettingChecks } from './setting-checks.ts';
 export { StartGrace, startGraceMs } from './start-grace.ts';
 export { type FilesAtHand, type OperatorFiles, withFiles } from './operator-files.ts';
 export type { AccessKeys, AwsDefaults } from './aws.ts';
+export { awsEndpoint, type AwsEndpointKind, awsEndpointKind } from './aws-endpoints.ts';

@@ -1,7 +1,9 @@
 // The keys that sign requests to a bucket. No error shows a key, or a line of the file.
-import { errorText, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
-import type { AccessKeys, ObjectPlace } from '../../ports/index.ts';
+import { errorText, fallBackTo, minuteMs, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
+import { type AccessKeys, awsEndpointKind, type ObjectPlace } from '../../ports/index.ts';
 import { operatorFiles } from '../operator-files.ts';
+import { networkReason } from '../outgoing/failures.ts';
+import { through } from '../outgoing/proxies.ts';
 import type { Route } from '../outgoing/request.ts';
 import type { AwsVariables } from './bucket-address.ts';
 import { exchange } from './exchange.ts';
@@ -11,6 +13,8 @@ export interface AccessKeySource {
   readonly name: string;
   /** Called for each request, so that new keys apply at once. Throws OBJECTS_INVALID, OBJECTS_DENIED. */
   read(): Promise<AccessKeys>;
+  /** Only for a source that keeps keys. The next `read` looks for them again, because the server has refused them. */
+  forget?(): void;
 }
 
 /** As the SDK of AWS gives it to a handler. */
@@ -35,7 +39,7 @@ export async function accessKeySource(
   routeTo: (url: string) => Promise<Route>,
 ): Promise<AccessKeySource> {
   if (place.credentials === 'aws') {
-    if (place.credentialsFile === undefined) return await providersOfAws(region, routeTo);
+    if (place.credentialsFile === undefined) return providersOfAws(region, routeTo);
     throw new TimbalaError('OBJECTS_INVALID', 'there is a credentials file, and the credentials are "aws"; choose one');
   }
   const path =
@@ -50,7 +54,7 @@ export async function accessKeySource(
   return { name: 'the environment', read: async () => keysOf(variables, 'the environment', remedy) };
 }
 
-/** The credential chain of AWS. An empty `profile` is that of the environment. */
+/** The credential chain of AWS. An empty `profile` is that of the environment. A new chain reads the files again. */
 export async function chainOfAws(
   region: string,
   routeTo: (url: string) => Promise<Route>,
@@ -63,27 +67,66 @@ export async function chainOfAws(
     const search = new URLSearchParams(query).toString();
     const url = `${protocol}//${hostname}${port ? `:${port}` : ''}${path}${search && `?${search}`}`;
     const request = { method, url, headers, ...(body && { body: Buffer.from(body) }) };
-    const { status: statusCode, ...answer } = await exchange(request, providerDeadlines, await routeTo(url));
+    const route = await routeTo(url);
+    const { status: statusCode, ...answer } = await exchange(request, providerDeadlines, route).catch(
+      (cause: unknown) => {
+        reportIfBug(cause);
+        throw new Error(`can't ask ${hostname}${through(route.proxy)}: ${networkReason(cause)}`, { cause });
+      },
+    );
     return { response: { statusCode, ...answer } };
   };
-  return defaultProvider({ ...(profile && { profile }), clientConfig: { region, requestHandler: { handle } } });
+  const { isFips, isDualStack } = awsEndpointKind(process.env, await profileSettings(profile));
+  const clientConfig = {
+    requestHandler: { handle },
+    useFipsEndpoint: isFips,
+    useDualstackEndpoint: isDualStack,
+    // The library would prefer this region to `sso_region`, which alone knows the user's token.
+    ...(!(await usesSingleSignOn(profile)) && { region }),
+  };
+  // Without `ignoreCache`, the library keeps the text of each file, or its absence, for the life of the thread.
+  return defaultProvider({
+    ...(profile && { profile }),
+    ignoreCache: true,
+    clientConfig,
+    parentClientConfig: { region },
+  });
 }
 
-async function providersOfAws(region: string, routeTo: (url: string) => Promise<Route>): Promise<AccessKeySource> {
-  const provide = await chainOfAws(region, routeTo);
-  const read = (): Promise<AccessKeys> =>
-    provide().catch((error: unknown) => {
+/** The profile's section of AWS's configuration file. Empty if there is none. */
+export function profileSettings(profile: string): Promise<AwsVariables> {
+  const { env } = process;
+  const path = env['AWS_CONFIG_FILE'] || `${env['HOME']}/.aws/config`;
+  return readProfile(path, profile || env['AWS_PROFILE'] || 'default').catch(fallBackTo({}));
+}
+
+/** Also if the profile assumes a role with the keys of one that does. */
+async function usesSingleSignOn(profile: string): Promise<boolean> {
+  const chain = new Set([profile]);
+  for (const name of chain) {
+    const settings = await profileSettings(name);
+    if (settings['SSO_ACCOUNT_ID']) return true;
+    chain.add(settings['SOURCE_PROFILE'] ?? name);
+  }
+  return false;
+}
+
+function providersOfAws(region: string, routeTo: (url: string) => Promise<Route>): AccessKeySource {
+  let chain: ReturnType<typeof chainOfAws> | undefined;
+  const forget = (): void => (chain = undefined);
+  const read = async (): Promise<AccessKeys> =>
+    (await (chain ??= chainOfAws(region, routeTo)))().catch((error: unknown) => {
       throw new TimbalaError(
         'OBJECTS_DENIED',
         `the AWS credential chain found no credentials: ${errorText(error)}; give the ` +
           'machine or the pod an IAM role, or name a credentials file',
       );
     });
-  return { name: 'the AWS credential chain', read };
+  return { name: 'the AWS credential chain', read, forget };
 }
 
 /** Reads AWS's INI form, with names in capitals. Lines before the first section belong to every profile. */
-export async function readProfile(path: string, profile: string): Promise<AwsVariables> {
+async function readProfile(path: string, profile: string): Promise<AwsVariables> {
   const values = new Map<string, string | undefined>();
   let section = profile;
   for (const line of (await operatorFiles.readText(path, 'OBJECTS_INVALID')).split('\n')) {

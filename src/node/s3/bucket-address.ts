@@ -1,7 +1,7 @@
 // Where a bucket is, from the operator's settings and the variables of AWS. Nothing in a BucketAddress is secret: an
 // address that could hold a key is refused, and the error does not repeat it.
 import { TimbalaError } from '../../base/index.ts';
-import { isObjectKey, type ObjectPlace } from '../../ports/index.ts';
+import { awsEndpoint, awsEndpointKind, isObjectKey, type ObjectPlace } from '../../ports/index.ts';
 
 export type AwsVariables = Readonly<Record<string, string | undefined>>;
 
@@ -37,13 +37,11 @@ export function bucketAddress(place: ObjectPlace, variables: AwsVariables): Buck
   if (!/^[\w-]+$/.test(region)) {
     throw new TimbalaError('OBJECTS_INVALID', `the region of s3://${bucket} is not a name such as eu-west-1`);
   }
-  const endpoint =
-    place.endpoint ||
-    variables['AWS_ENDPOINT_URL_S3'] ||
-    variables['AWS_ENDPOINT_URL'] ||
-    `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+  const endpoint = place.endpoint || variables['AWS_ENDPOINT_URL_S3'] || variables['AWS_ENDPOINT_URL'];
   const prefix = path && `${path}/`;
-  const url = bucketUrl(endpoint, bucket);
+  const url = endpoint
+    ? bucketUrl(endpoint, bucket)
+    : urlAtAmazon(awsEndpoint('s3', region, awsEndpointKind(variables)), bucket);
   const { hostname, pathname } = new URL(url);
   const namesCount = [...pathname.split('/'), ...(hostname.startsWith(`${bucket}.`) ? [bucket] : [])].filter(
     (name) => name === bucket,
@@ -61,7 +59,9 @@ function bucketUrl(endpoint: string, bucket: string): string {
   }
   const base = url.href.replace(/\/+$/, '');
   if (endpoint.includes('{bucket}')) return base;
-  // Amazon prefers the bucket in the host's name, but its certificates do not cover a name with dots.
-  const isInHost = /^s3[.-].*amazonaws\.com(\.cn)?$/.test(url.hostname) && /^[a-z\d-]+$/.test(bucket);
-  return isInHost ? base.replace('://', `://${bucket}.`) : `${base}/${bucket}`;
+  return /^s3[.-].*amazonaws\.com(\.cn)?$/.test(url.hostname) ? urlAtAmazon(base, bucket) : `${base}/${bucket}`;
 }
+
+/** Amazon prefers the bucket in the host's name, but its certificates do not cover a name with dots. */
+const urlAtAmazon = (base: string, bucket: string): string =>
+  /^[a-z\d-]+$/.test(bucket) ? base.replace('://', `://${bucket}.`) : `${base}/${bucket}`;

@@ -2,7 +2,7 @@
 // Its errors have no `cause` and no key, because they go to logs and status pages.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AwsV4Signer } from 'aws4fetch';
-import { minuteMs, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
+import { fallBackTo, minuteMs, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
 import { type AccessKeys, type ObjectPlace, withFiles } from '../../ports/index.ts';
 import { operatorFiles } from '../operator-files.ts';
 import { proxyFor, through } from '../outgoing/proxies.ts';
@@ -77,7 +77,7 @@ export class BucketClient {
   }
 
   async call<Result>(call: BucketCall<Result>): Promise<Result> {
-    for (let attempt = 1; ; attempt++) {
+    for (let attempt = 1, hasOtherKeys = false; ; attempt++) {
       const pauseMs = this.#patience.pausesMs[attempt - 1];
       const secrets = await this.#secrets().catch((error: unknown) => {
         reportIfBug(error);
@@ -87,6 +87,8 @@ export class BucketClient {
       if (secrets) {
         const outcome = await this.#attempt(call, secrets);
         if ('result' in outcome) return outcome.result;
+        // Only once, because a role gives other keys each time.
+        if (outcome.isOfKeys && !hasOtherKeys && (hasOtherKeys = await this.#findsOtherKeys(secrets.keys))) continue;
         const isRepetitionDenied = attempt > 1 && outcome.code === 'OBJECTS_DENIED' && !outcome.mayPass;
         const earlier = isRepetitionDenied && (await call.earlierOutcome?.());
         if (earlier) return earlier.result;
@@ -94,6 +96,13 @@ export class BucketClient {
       }
       await sleep((pauseMs ?? 0) * (1 - Math.random() / 2));
     }
+  }
+
+  /** Keys that were refused may have been rotated. */
+  async #findsOtherKeys(refused: AccessKeys): Promise<boolean> {
+    this.#keys.forget?.();
+    const keys = await this.#keys.read().catch(fallBackTo(refused));
+    return keys.accessKeyId !== refused.accessKeyId || keys.secretAccessKey !== refused.secretAccessKey;
   }
 
   async #secrets(): Promise<Secrets> {

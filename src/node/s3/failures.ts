@@ -12,6 +12,8 @@ export interface BucketFailure {
   readonly reason: string;
   readonly remedy: string;
   readonly mayPass: boolean;
+  /** The server does not accept the keys at all, whatever they would permit. */
+  readonly isOfKeys?: true;
 }
 
 const errorBytesMax = 16 * kib;
@@ -65,8 +67,10 @@ export function refusalOf(
     return failure('OBJECTS_FAILED', 'the object is archived: restore it to a storage class that can be read at once');
   }
   // The next attempt reads the keys again, and an expired token may have been replaced by then.
-  if (keyCodes.test(name))
-    return failure('OBJECTS_DENIED', `check the credentials from ${keysName}`, name === 'ExpiredToken');
+  if (keyCodes.test(name)) {
+    const remedy = `check the credentials from ${keysName}`;
+    return { ...failure('OBJECTS_DENIED', remedy, name === 'ExpiredToken'), isOfKeys: true };
+  }
   if (status < 500 && lockWords.test(`${name} ${message}`)) {
     return failure('OBJECTS_DENIED', `wait until the lock ends, or choose another bucket. ${lockRemedy}`);
   }

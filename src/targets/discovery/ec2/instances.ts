@@ -5,6 +5,7 @@ import { Labels } from '../../../model/index.ts';
 import type { Ec2Settings } from '../../discovery-keys.ts';
 import { hostAndPort, ListedGroup, metaLabels, type Poll, type SourcePorts } from '../source.ts';
 import { Ec2Api, elementsAt, textAt } from './query-api.ts';
+import { AwsRefusal } from './retries.ts';
 
 /** A page is parsed in one piece, on the thread that scrapes. */
 const instancesPerPage = 200;
@@ -72,11 +73,7 @@ async function* pagesOf(api: Ec2Api, { filters }: Ec2Settings, stop: AbortSignal
   const form = { Action: 'DescribeInstances', MaxResults: `${instancesPerPage}`, ...Object.fromEntries(chosen) };
   const tokens = new Set(['']);
   for (const NextToken of tokens) {
-    stop.throwIfAborted();
-    const page = await api.ask({ ...form, ...(NextToken && { NextToken }) }).catch((error: unknown) => {
-      api.forgetKeys();
-      throw error;
-    });
+    const page = await api.ask({ ...form, ...(NextToken && { NextToken }) }, stop).catch(api.doubtKeys);
     yield page;
     const next = textAt(page, 'nextToken');
     if (next && tokens.has(next)) throw new Error('DescribeInstances: the server repeats a page');
@@ -84,15 +81,26 @@ async function* pagesOf(api: Ec2Api, { filters }: Ec2Settings, stop: AbortSignal
   }
 }
 
+/** This needs a permission of its own, which many roles lack. As in Prometheus, only its label is missing then. */
+async function zoneIdsOf(api: Ec2Api, ...[stop, fail]: Parameters<Poll>): Promise<Map<string, string> | undefined> {
+  try {
+    const zones = await api.ask({ Action: 'DescribeAvailabilityZones' }, stop);
+    return new Map(pairsAt(zones, 'availabilityZoneInfo/item', 'zoneName', 'zoneId'));
+  } catch (error) {
+    reportIfBug(error);
+    if (error instanceof AwsRefusal && error.kind === 'throttled') fail(error.message);
+    return undefined;
+  }
+}
+
 export function ec2Poll(given: Ec2Settings, jobPath: string, ports: SourcePorts): Poll {
   const api = new Ec2Api(given, jobPath, ports);
   let zoneIds: ReadonlyMap<string, string> | undefined;
-  return async (stop) => {
+  return async (stop, fail) => {
     const region = await api.region();
-    // This needs a permission of its own, which many roles lack. As in Prometheus, only its label is missing then.
-    zoneIds ??= await api
-      .ask({ Action: 'DescribeAvailabilityZones' })
-      .then((zones) => new Map(pairsAt(zones, 'availabilityZoneInfo/item', 'zoneName', 'zoneId')), reportIfBug);
+    // Otherwise a failure to get keys would pass for a missing permission, and leave out the zone IDs.
+    await api.keys(stop).catch(api.doubtKeys);
+    zoneIds ??= await zoneIdsOf(api, stop, fail);
     const found: ListedGroup[] = [];
     for await (const page of pagesOf(api, given, stop)) {
       for (const reservation of elementsAt(page, 'reservationSet/item')) {

@@ -1,12 +1,12 @@
-// Signed requests to EC2, with the keys of the settings, of the machine, or of a role that STS grants. An error has only the code that
-// AWS gives it, because its message may quote a key.
+// Signed requests to EC2, with the keys of the settings, of the machine, or of a role that STS grants. No error has a key.
 import { parseXml, XmlElement } from '@rgrove/parse-xml';
 import { AwsV4Signer } from 'aws4fetch';
 import { errorText, mib, minuteMs } from '../../../base/index.ts';
-import type { AccessKeys } from '../../../ports/index.ts';
-import { JobClient, StatusError } from '../../client/job-client.ts';
+import { type AccessKeys, awsEndpoint } from '../../../ports/index.ts';
+import { JobClient } from '../../client/job-client.ts';
 import type { Ec2Settings } from '../../discovery-keys.ts';
 import type { SourcePorts } from '../source.ts';
+import { AwsRefusal, mayPass, withRetries } from './retries.ts';
 
 const versions = { ec2: '2016-11-15', sts: '2011-06-15' };
 /** The keys of a role are asked for a quarter of an hour, which is the least, and renewed well before. */
@@ -15,6 +15,7 @@ const bodyLengthMax = 16 * mib;
 /** Of the heap for each character, while a response is parsed. */
 const parsingBytes = 10;
 
+type Service = keyof typeof versions;
 export type QueryForm = Readonly<Record<string, string>> & { readonly Action: string };
 
 /** The elements at a path such as `tagSet/item`. */
@@ -61,32 +62,38 @@ export class Ec2Api {
     return this.#region;
   }
 
-  async ask(form: QueryForm): Promise<XmlElement> {
-    return this.#send('ec2', form, await (this.#given.role_arn ? this.#roleKeys() : this.#ownKeys()));
+  /** Repeats a request that is throttled, or whose failure may pass. Throws AwsRefusal if AWS has refused it. */
+  async ask(form: QueryForm, stop: AbortSignal): Promise<XmlElement> {
+    return this.#send('ec2', form, await this.keys(stop), stop);
   }
 
-  /** Keys may have been replaced or revoked. */
-  forgetKeys(): void {
-    this.#chain = this.#role = undefined;
+  keys(stop: AbortSignal): Promise<AccessKeys> {
+    return this.#given.role_arn ? this.#roleKeys(stop) : this.#ownKeys();
   }
+
+  /** For `catch`. If the failure will not pass, the keys may have been replaced or revoked, so the next request looks for them again. */
+  readonly doubtKeys = (error: unknown): never => {
+    if (!mayPass(error)) this.#chain = this.#role = undefined;
+    throw error;
+  };
 
   async #ownKeys(): Promise<AccessKeys> {
     const { access_key: accessKeyId, secret_key: secretAccessKey, profile } = this.#given;
     if (accessKeyId && secretAccessKey) return { accessKeyId, secretAccessKey };
     const remedy = 'give the machine or the pod an IAM role, or set access_key and secret_key';
-    this.#chain ??= await this.#ports.aws?.keys(profile, await this.region());
+    this.#chain ??= await this.#ports.aws?.keys(profile, await this.region(), () => this.#client.connection());
     if (!this.#chain) throw new Error(`there are no credentials; ${remedy}`);
     return this.#chain().catch((cause: unknown) => {
       throw new Error(`there are no credentials: ${errorText(cause)}; ${remedy}`, { cause });
     });
   }
 
-  async #roleKeys(): Promise<AccessKeys> {
+  async #roleKeys(stop: AbortSignal): Promise<AccessKeys> {
     const nowMs = this.#ports.clock.monotonicMs();
     if (this.#role && nowMs < this.#role.untilMs) return this.#role.keys;
     const { role_arn: RoleArn, external_id: ExternalId } = this.#given;
     const form = { Action: 'AssumeRole', RoleArn, RoleSessionName: 'timbala', DurationSeconds: `${roleSeconds}` };
-    const answer = await this.#send('sts', { ...form, ...(ExternalId && { ExternalId }) }, await this.#ownKeys());
+    const answer = await this.#send('sts', { ...form, ...(ExternalId && { ExternalId }) }, await this.#ownKeys(), stop);
     const [accessKeyId, secretAccessKey, sessionToken = ''] = ['AccessKeyId', 'SecretAccessKey', 'SessionToken'].map(
       (name) => textAt(answer, `AssumeRoleResult/Credentials/${name}`).trim(),
     );
@@ -95,25 +102,31 @@ export class Ec2Api {
     return this.#role.keys;
   }
 
-  async #send(service: keyof typeof versions, form: QueryForm, keys: AccessKeys): Promise<XmlElement> {
-    const [{ files, memory }, region] = [this.#ports, await this.region()];
-    const url =
+  async #urlOf(service: Service): Promise<string> {
+    const { files, aws } = this.#ports;
+    return (
       (service === 'ec2' && this.#given.endpoint) ||
       files.variable(`AWS_ENDPOINT_URL_${service.toUpperCase()}`) ||
       files.variable('AWS_ENDPOINT_URL') ||
-      `https://${service}.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`;
+      awsEndpoint(service, await this.region(), await aws?.endpointKind(this.#given.profile))
+    );
+  }
+
+  async #send(service: Service, form: QueryForm, keys: AccessKeys, stop: AbortSignal): Promise<XmlElement> {
+    const [region, url] = [await this.region(), await this.#urlOf(service)];
     // The signer would quote such a key in its error.
     if (/[^ -~]/.test(keys.accessKeyId + keys.sessionToken))
       throw new Error('a key has an invalid character; copy it again');
     const sent = String(new URLSearchParams({ ...form, Version: versions[service] }));
-    const signed = await new AwsV4Signer({ ...keys, method: 'POST', url, body: sent, service, region }).sign();
-    const options = { headers: Object.fromEntries(signed.headers), bodyLengthMax };
-    const { status, body } = await this.#client.post(url, 'application/x-www-form-urlencoded', sent, minuteMs, options);
-    if (status !== 200) {
-      const [, code = 'an error'] = /<Code>([\w.]{1,100})</.exec(body) ?? [];
-      throw new Error(`${form.Action} fails with ${code}: ${new StatusError(status).message}`);
-    }
-    memory.checkBrief(parsingBytes * body.length, form.Action);
+    const attempt = async (): Promise<string> => {
+      const signed = await new AwsV4Signer({ ...keys, method: 'POST', url, body: sent, service, region }).sign();
+      const options = { headers: Object.fromEntries(signed.headers), bodyLengthMax };
+      const answer = await this.#client.post(url, 'application/x-www-form-urlencoded', sent, minuteMs, options);
+      if (answer.status === 200) return answer.body;
+      throw new AwsRefusal(form.Action, answer.status, answer.body, answer.headers['retry-after']);
+    };
+    const body = await withRetries(attempt, stop, this.#ports);
+    this.#ports.memory.checkBrief(parsingBytes * body.length, form.Action);
     const root = rootOf(body);
     if (root?.name !== `${form.Action}Response`)
       throw new Error(`${form.Action}: the response is not from AWS; check endpoint`);
