@@ -154,15 +154,19 @@ for (const [what, settings, config] of [
 
 test('a bucket reads rotated keys without a failed request, and does not repeat a request with the same keys', async () => {
   let valid = 'FIRST';
-  const cloud = await startCloud(({ keyId }) => keyId !== valid && [403, 'InvalidAccessKeyId']);
+  const cloud = await startCloud(
+    ({ keyId }) => keyId !== valid && [403, keyId === 'FIRST' ? 'InvalidAccessKeyId' : 'AccessDenied'],
+  );
   writeKeys(valid);
   const bucket = await openObjectStore({ url: 's3://b', credentials: 'aws' }, 'read');
   await bucket.get('key');
   writeKeys((valid = 'SECOND'));
   await bucket.get('key');
-  valid = 'THIRD';
+  writeKeys((valid = 'THIRD'));
+  await bucket.get('key');
+  valid = 'FOURTH';
   await assert.rejects(bucket.get('key'), /OBJECTS_DENIED/);
-  assert.equal(cloud.asked.map(({ keyId }) => keyId).join(), 'FIRST,FIRST,SECOND,SECOND');
+  assert.equal(cloud.asked.map(({ keyId }) => keyId).join(), 'FIRST,FIRST,SECOND,SECOND,THIRD,THIRD');
 });
 
 for (const refusal of [throttled, [400, 'Throttling'], [429, ''], [500, 'InternalError']] as const) {

@@ -87,8 +87,12 @@ export class BucketClient {
       if (secrets) {
         const outcome = await this.#attempt(call, secrets);
         if ('result' in outcome) return outcome.result;
-        // Only once, because a role gives other keys each time.
-        if (outcome.isOfKeys && !hasOtherKeys && (hasOtherKeys = await this.#findsOtherKeys(secrets.keys))) continue;
+        // Only once, because a role gives other keys each time. The refused attempt has had no effect, so it does not count.
+        if (outcome.isOfKeys && !hasOtherKeys && (await this.#findsOtherKeys(secrets.keys))) {
+          hasOtherKeys = true;
+          attempt--;
+          continue;
+        }
         const isRepetitionDenied = attempt > 1 && outcome.code === 'OBJECTS_DENIED' && !outcome.mayPass;
         const earlier = isRepetitionDenied && (await call.earlierOutcome?.());
         if (earlier) return earlier.result;

@@ -12,7 +12,7 @@ export interface BucketFailure {
   readonly reason: string;
   readonly remedy: string;
   readonly mayPass: boolean;
-  /** The server does not accept the keys at all, whatever they would permit. */
+  /** Other keys may be accepted. */
   readonly isOfKeys?: true;
 }
 
@@ -75,11 +75,10 @@ export function refusalOf(
     return failure('OBJECTS_DENIED', `wait until the lock ends, or choose another bucket. ${lockRemedy}`);
   }
   if (status === 401 || status === 403) {
-    return failure(
-      'OBJECTS_DENIED',
+    const remedy =
       `check the credentials from ${keysName}. Reading needs s3:ListBucket and s3:GetObject, ` +
-        `writing s3:PutObject, and removing s3:DeleteObject. ${lockRemedy}`,
-    );
+      `writing s3:PutObject, and removing s3:DeleteObject. ${lockRemedy}`;
+    return { ...failure('OBJECTS_DENIED', remedy), isOfKeys: true };
   }
   if ((status >= 500 && status !== 501) || status === 408 || status === 429 || passingCodes.test(name)) {
     return failure('OBJECTS_FAILED', 'check the state of the server and its free space, and try again', true);

@@ -82,7 +82,11 @@ async function* pagesOf(api: Ec2Api, { filters }: Ec2Settings, stop: AbortSignal
 }
 
 /** This needs a permission of its own, which many roles lack. As in Prometheus, only its label is missing then. */
-async function zoneIdsOf(api: Ec2Api, ...[stop, fail]: Parameters<Poll>): Promise<Map<string, string> | undefined> {
+async function zoneIdsOf(
+  api: Ec2Api,
+  stop: AbortSignal,
+  fail: (reason: string) => void,
+): Promise<Map<string, string> | undefined> {
   try {
     const zones = await api.ask({ Action: 'DescribeAvailabilityZones' }, stop);
     return new Map(pairsAt(zones, 'availabilityZoneInfo/item', 'zoneName', 'zoneId'));
