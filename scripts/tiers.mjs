@@ -20,6 +20,7 @@ export const hangMs = 20 * 60_000;
 export const slowFiles = [
   'test/e2e/interop.long.test.ts',
   'test/e2e/last-release.long.test.ts',
+  'test/e2e/long-labels.long.test.ts',
   'test/tenants/isolation.long.test.ts',
   'test/view/combinations.long.test.ts',
   'test/crash/crash.long.test.ts',

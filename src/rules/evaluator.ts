@@ -4,8 +4,8 @@
 //
 // A rule also fails if samples that it reads are known to be missing, because a stored result has no warning. It then stores only the
 // unchanged state of its alerts, so that any node can go on sending those that fire. Otherwise Alertmanager would resolve them.
-import { unionOf } from '../model/index.ts';
 import { reportIfBug, secondMs } from '../base/index.ts';
+import { unionOf } from '../model/index.ts';
 import { type Alert, isActive, isDue, nextAlerts, noticeOf, samplesOf, stateSamplesOf } from './alerts.ts';
 import { confirmed } from './confirmed.ts';
 import type { AlertNotice, Delivery, RuleResult, RuleSample } from './contracts.ts';

@@ -5,16 +5,18 @@ import { encodeLabels, Labels } from '../../model/index.ts';
 import { LimitedQueryControl } from '../../promql/index.ts';
 import { ListedSeries } from './listed-series.ts';
 
-const seriesOf = (index: number, id: string): Labels =>
-  Labels.of({ index: `${index}`, id: id.padStart(10 * kib, 'x') });
+/** With a hundred labels, whose values begin with `prefix`. */
+const seriesOf = (index: number, prefix: string): Labels =>
+  Labels.of(Array.from({ length: 100 }, (_, at) => [`label_${at}`, at === 0 ? `${index}` : prefix + at] as const));
 
-test('a series that several nodes have is listed once, and a long value counts once however many series have it', () => {
-  const [listed, control] = [new ListedSeries(), new LimitedQueryControl({ bytesMax: 100 * kib })];
-  const series = Array.from({ length: 100 }, (_, index) => seriesOf(index, 'shared'));
-  listed.addOwn(series.slice(0, 10));
-  for (const labels of [...series, ...series]) listed.addTold(encodeLabels(labels), control);
-  assert.deepEqual(listed.all, series);
-  assert.throws(() => {
-    for (let index = 0; index < 10; index++) listed.addTold(encodeLabels(seriesOf(index, `${index}`)), control);
-  }, /QUERY_TOO_MUCH_MEMORY/);
+test('a series that several nodes have is listed once, and a value counts once however many series have it', () => {
+  const listOf = (series: readonly Labels[]): Labels[] => {
+    const [listed, control] = [new ListedSeries(), new LimitedQueryControl({ bytesMax: 200 * kib })];
+    listed.addOwn(series.slice(0, 10));
+    for (const labels of [...series, ...series]) listed.addTold(encodeLabels(labels), control);
+    return listed.all;
+  };
+  const alike = Array.from({ length: 100 }, (_, index) => seriesOf(index, 'shared'));
+  assert.deepEqual(listOf(alike), alike);
+  assert.throws(() => listOf(alike.map((_, index) => seriesOf(index, `${index}-`))), /QUERY_TOO_MUCH_MEMORY/);
 });

@@ -4,8 +4,8 @@ import { decodeLabels, Labels, LabelsSet } from '../../model/index.ts';
 import type { QueryControl } from '../../promql/index.ts';
 import { labelsBytesUsual } from '../../storage/index.ts';
 
-/** Memory of a label set and its places here, of a reference to a string, and of a shared string besides its characters. */
-const [labelSetBytes, pointerBytes, stringBytes] = [160, 8, 64];
+/** Memory of a label set and its places here, of a reference, and of a shared string. The characters were counted with their frame. */
+const [labelSetBytes, pointerBytes, stringBytes] = [160, 8, 48];
 
 export class ListedSeries {
   /** No two are equal. */
@@ -26,7 +26,7 @@ export class ListedSeries {
     const pairs = decoded.pairs.map((text) => {
       const known = this.#shared.get(text);
       if (known !== undefined) return known;
-      bytes += stringBytes + text.length;
+      bytes += stringBytes;
       this.#shared.set(text, text);
       return text;
     });
