@@ -1,14 +1,16 @@
 // What limits of series need from the other members (docs/formats/active-series.md): whether a series is active at its owners, and the
 // active series of this node's partitions after a start, and when it has gained some. Only storage reads series. Members of earlier
 // versions are not asked.
-import { errorMessage, reportIfBug } from '../base/index.ts';
+//
+// A member that owns nothing, as while it leaves, still takes writes. It *borrows* the partitions of another member to count series. No
+// writes of other nodes reach it, so it fetches these series again and again: before it decides about new ones, as far as that is cheap.
+import { errorMessage, kib, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
 import { onNextTick, type Timer, waitAtMost } from '../ports/index.ts';
 import { bytes, type Encoded, list, struct, uvarint } from './codec.ts';
 import type { Liveness, NodeName } from './contracts.ts';
 import { defineQuestion } from './exchange.ts';
 import { formatsOf } from './formats.ts';
 import type { SpreadContext } from './metric-metadata.ts';
-import { PartitionSet } from './partition-set.ts';
 import type { PartitionOrder } from './topology.ts';
 
 const keysRequest = struct({ keys: list(uvarint) });
@@ -23,6 +25,20 @@ const shareQuestion = defineQuestion('compare', 'series-share', shareRequest, by
 /** A share of ten million series then has 5 MB. */
 const sharesCount = 16;
 const unanswered = 2;
+/** Borrowed series are fetched at least this often, which is well before they would stop being active. */
+const borrowedAgeMsMax = 5 * minuteMs;
+/** On average, each fetch of borrowed series is followed by a pause of a second, and by one more for so many bytes… */
+const bytesPerPauseSecond = 256 * kib;
+/** …but this much pause can be saved up, so that the first requests of a flood meet exact counts. */
+const savedPauseMsMax = minuteMs;
+
+/** A fetch of one member's series. The times are monotonic. */
+interface Fetch {
+  readonly done: Promise<void>;
+  endMs?: number;
+  /** The end of the pause for this fetch and the earlier ones. */
+  paidMs: number;
+}
 
 /** This node's active series. A key is a partition × 2³², plus 32 more bits of the fingerprint. */
 export interface LocalActiveSeries {
@@ -38,10 +54,11 @@ export class MemberForLimits {
   readonly #context: Context;
   readonly #local: LocalActiveSeries;
   /** By member: the fetch of its series, finished or not. Replaced when this node gains partitions. */
-  #fetches = new Map<NodeName, Promise<void>>();
+  #fetches = new Map<NodeName, Fetch>();
   #placement: PartitionOrder | undefined;
-  /** This node's partitions under that placement, a bit each. */
-  #owned: Uint8Array = new Uint8Array();
+  /** The partitions that this node counts under that placement, a bit each. */
+  #counted: Uint8Array = new Uint8Array();
+  #isBorrowing = false;
   #timer: Timer | undefined;
 
   /** Also answers other members. Runs until `stop`. */
@@ -82,31 +99,58 @@ export class MemberForLimits {
     return waitAtMost(state.clock, timing.askDeadlineMs, this.#fetchAll());
   }
 
-  async #fetchAll(): Promise<void> {
+  /** `ageMsMax`: how old the series of borrowed partitions may be. */
+  async #fetchAll(ageMsMax = borrowedAgeMsMax): Promise<void> {
     const { state } = this.#context;
-    const { placement } = state.topology;
-    if (placement !== this.#placement) {
-      const owned = new PartitionSet(state.ownedPartitions()).toBitmap();
-      // When a member joins, the others only lose partitions. They must not all ask each other again.
-      if (owned.some((bits, at) => (bits & ~(this.#owned[at] ?? 0)) !== 0)) this.#fetches = new Map();
-      [this.#placement, this.#owned] = [placement, owned];
+    if (state.topology.placement !== this.#placement) this.#notePlacement();
+    if (!state.isMember || (state.ownedCount === 0 && !this.#isBorrowing)) return;
+    const nowMs = state.clock.monotonicMs();
+    const isDue = ({ endMs, paidMs }: Fetch): boolean =>
+      this.#isBorrowing && endMs !== undefined && nowMs >= Math.max(endMs + ageMsMax, paidMs);
+    for (const peer of this.#askable) {
+      const last = this.#fetches.get(peer);
+      if (!last || isDue(last)) this.#fetches.set(peer, this.#begin(peer, last?.paidMs));
     }
-    if (state.ownedCount === 0) return;
-    for (const peer of this.#askable) if (!this.#fetches.has(peer)) this.#fetches.set(peer, this.#fetch(peer));
-    await Promise.all(this.#fetches.values());
+    await Promise.all(this.#fetches.values().map(({ done }) => done));
   }
 
-  async #fetch(peer: NodeName): Promise<void> {
+  #notePlacement(): void {
+    const { state } = this.#context;
+    const { topology, name } = state;
+    const owner = topology.countedOwner(name);
+    const counted = state.partitionsOf(owner).toBitmap();
+    // When a member joins, the others only lose partitions. They must not all ask each other again.
+    const hasGained = counted.some((bits, at) => (bits & ~(this.#counted[at] ?? 0)) !== 0);
+    if (hasGained || this.#isBorrowing) this.#fetches = new Map();
+    [this.#placement, this.#counted, this.#isBorrowing] = [topology.placement, counted, owner !== name];
+  }
+
+  #begin(peer: NodeName, paidMs = Number.NEGATIVE_INFINITY): Fetch {
+    const { clock } = this.#context.state;
+    const end = (sizeBytes: number): void => {
+      const endMs = clock.monotonicMs();
+      const costMs = secondMs * (1 + sizeBytes / bytesPerPauseSecond);
+      fetch.paidMs = Math.min(Math.max(paidMs, endMs - savedPauseMsMax) + costMs, endMs + borrowedAgeMsMax);
+      fetch.endMs = endMs;
+    };
+    const fetch: Fetch = { done: this.#fetch(peer).then(end), paidMs };
+    return fetch;
+  }
+
+  /** Resolves with the bytes that have arrived. Never rejects. */
+  async #fetch(peer: NodeName): Promise<number> {
     const { state, exchange, timing } = this.#context;
     const fetches = this.#fetches;
+    let sizeBytes = 0;
     try {
       for (let index = 0; index < sharesCount && fetches === this.#fetches; index++) {
         const { body } = await exchange.ask(
           peer,
           shareQuestion,
-          { index, count: sharesCount, partitions: this.#owned },
+          { index, count: sharesCount, partitions: this.#counted },
           timing.copyDeadlineMs,
         );
+        sizeBytes += body.content.length;
         await this.#local.merge(body.content);
       }
     } catch (error) {
@@ -114,6 +158,7 @@ export class MemberForLimits {
       fetches.delete(peer);
       state.log.debug('active-series-not-fetched', { peer, reason: errorMessage(error) });
     }
+    return sizeBytes;
   }
 
   /** For each key: 1 if another owner has the series as active, 0 if none has, 2 if none has answered. */
@@ -130,7 +175,9 @@ export class MemberForLimits {
       if (!answer) return;
       for (const [place, at] of indexes.entries()) if (told[at] !== 1) told[at] = answer.body.content[place] ?? 0;
     };
-    await Promise.all(this.#askable.map(ask));
+    const isBorrowing = state.topology.countedOwner(state.name) !== state.name;
+    const refreshed = isBorrowing && waitAtMost(state.clock, timing.askDeadlineMs, this.#fetchAll(0));
+    await Promise.all([refreshed, ...this.#askable.map(ask)]);
     return told;
   }
 }

@@ -228,13 +228,17 @@ export class NodeState {
     return this.held.filter((partition) => !this.isOwner(partition));
   }
 
-  #findOwned(): PartitionSet {
+  /** The partitions that a member owns. */
+  partitionsOf(name: NodeName): PartitionSet {
     const owned = new PartitionSet();
-    if (this.self?.state !== 'active') return owned;
     for (let partition = 0; partition < this.#partitionsCount; partition++) {
-      if (this.#topology.isOwner(this.name, partition)) owned.add(partition);
+      if (this.#topology.isOwner(name, partition)) owned.add(partition);
     }
     return owned;
+  }
+
+  #findOwned(): PartitionSet {
+    return this.self?.state === 'active' ? this.partitionsOf(this.name) : new PartitionSet();
   }
 
   /** Marks the cells of synced samples that a client wrote. Must be called before the write is acknowledged. */

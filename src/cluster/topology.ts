@@ -7,7 +7,7 @@ import type { WriteGroups } from '../model/index.ts';
 import type { NodeName, StateHash } from './contracts.ts';
 import { type OwnerToken, ownerToken } from './decisions.ts';
 import type { PlacedMember } from './placement/index.ts';
-import type { ClusterState } from './cluster-state/index.ts';
+import type { ClusterState, Member } from './cluster-state/index.ts';
 
 /** Members in the order of a partition: its owners, then its fallback replicas. */
 export interface PartitionOrder {
@@ -18,6 +18,9 @@ export interface PartitionOrder {
 
 /** Places members. The new placement is derived from the previous one, if there is one. */
 export type Place = (members: readonly PlacedMember[], previous: PartitionOrder | undefined) => PartitionOrder;
+
+export const placedOf = (members: readonly Member[]): PlacedMember[] =>
+  members.map(({ name, zone, weight }) => ({ name, zone, weight: weight / 1000 }));
 
 /** Owners of one or many partitions, first choice first. */
 export interface Owners {
@@ -54,7 +57,7 @@ export class Topology {
   constructor(clusterState: ClusterState, place: Place, previous: Topology | undefined) {
     this.hash = clusterState.topologyHash;
     this.#clusterState = clusterState;
-    const placed = clusterState.actives.map(({ name, zone, weight }) => ({ name, zone, weight: weight / 1000 }));
+    const placed = placedOf(clusterState.actives);
     this.#numbers = new Map(placed.map(({ name }, index) => [name, index + 1]));
     this.placement = previous?.isPlacedAs(clusterState) ? previous.placement : place(placed, previous?.placement);
     for (const { name, store } of clusterState.entries) this.#tokens.set(name, ownerToken(name, store));
@@ -129,7 +132,13 @@ export class Topology {
     }
     const own = bitmaps.get(self) ?? new Uint8Array(partitionsBytes);
     bitmaps.delete(self);
-    return { groupOf, own, others: [...bitmaps.values()] };
+    const counted = this.countedOwner(self);
+    return { groupOf, own, others: [...bitmaps.values()], ...(counted !== self && { borrowed: bitmaps.get(counted) }) };
+  }
+
+  /** The member by whose partitions a node estimates the active series. That is another one if the node owns nothing. */
+  countedOwner(self: NodeName): NodeName {
+    return this.#numbers.has(self) ? self : (this.owners(0)[0] ?? self);
   }
 
   owners(partition: number): readonly NodeName[] {

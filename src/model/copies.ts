@@ -52,6 +52,8 @@ export interface WriteGroups {
   readonly groupOf: Uint16Array;
   readonly own: Uint8Array;
   readonly others: readonly Uint8Array[];
+  /** Only for a node that owns nothing: that one of `others` whose series it counts for the limits. */
+  readonly borrowed?: Uint8Array | undefined;
 }
 
 /** The sender of a request. The user is empty without a log-in. */

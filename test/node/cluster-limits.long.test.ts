@@ -43,3 +43,39 @@ test('five nodes hold a limit together, and accept an active series wherever it 
     assert.equal(refusedCount, 5 * 3000 - storedCount);
   }
 });
+
+test('a leaving member applies the limits to what it and the others have accepted, also after a restart', async (t) => {
+  const cluster = new TestCluster(await freePorts(5));
+  t.after(() => cluster.close());
+  await cluster.start();
+  await cluster.ready();
+  await setLimits(cluster.nodes, 'series_per_metric: 1000\nseries: 4000', 1000);
+  await write(cluster.at(0), many('early', 2000));
+  // While an owner is away, the member can't finish.
+  await cluster.at(3).node.close();
+  const left = await fetch(`${cluster.at(4).url}/api/v1/admin/cluster/decommission`, { method: 'POST' });
+  assert.equal(left.status, 204, await left.text());
+  const assertNear = (count: number, expected: number): void => assert(Math.abs(count - expected) < 150, `${count}`);
+
+  assertNear(await write(cluster.at(4), many('early', 2000, 10_000)), 0);
+  assert.equal(await write(cluster.at(4), many('early', 500)), 500);
+  assertNear(await write(cluster.at(4), many('here', 2000)), 1000);
+  await write(cluster.at(0), many('elsewhere', 2000));
+  assertNear(await write(cluster.at(4), many('elsewhere', 2000, 10_000)), 0);
+
+  await cluster.at(4).node.close();
+  await cluster.startAgain(4);
+  await until(
+    async () => (await postWrite(cluster.at(4).url, writeBody(many('early', 1)))).ok,
+    'the node takes writes',
+  );
+  assertNear(await write(cluster.at(4), many('here', 2000, 10_000)), 0);
+  const metrics = await (await fetch(`${cluster.at(4).url}/metrics`)).text();
+  assert(Number(/^timbala_active_series (\S+)/m.exec(metrics)?.[1]) > 2700);
+  assert(Number(/^timbala_series_limit_use_ratio (\S+)/m.exec(metrics)?.[1]) > 0.9);
+  // Without the limit of the tenant, these would add 3,000 series.
+  let acceptedCount = 0;
+  for (const metric of ['x', 'y', 'z']) acceptedCount += await write(cluster.at(4), many(metric, 1000));
+  assert(acceptedCount < 2000, `${acceptedCount}`);
+  assert.equal((await dataOf<{ state: string }>(cluster.at(4), 'status/cluster')).state, 'leaving');
+});

@@ -31,7 +31,10 @@ import { ageMax, keyBytes, seriesKeyOf } from './active-table.ts';
 export interface OtherOwners {
   /** Resolves when they have told this node the series that it has missed, or when that takes too long. */
   catchUp(): Promise<void>;
-  /** For each key (`seriesKeyOf`): 1 if one of its owners has the series as active, 0 if none has, 2 if none has answered. */
+  /**
+   * For each key (`seriesKeyOf`): 1 if one of its owners has the series as active, 0 if none has, 2 if none has answered. A node that
+   * counts borrowed partitions also gets their latest series.
+   */
   ask(keys: Float64Array): Promise<Uint8Array>;
 }
 
@@ -79,6 +82,7 @@ export class ActiveSeries {
       examples: new Examples(),
       name: new SeriesName(),
       ruleNames: { ofAlerts: [], ofEvaluations: [] },
+      isBorrowed: false,
       onRefused: (seriesCount) => {
         this.#refusedTotal += seriesCount;
         this.#hasRefused = true;
@@ -105,9 +109,10 @@ export class ActiveSeries {
     return { addedCount, round, size: table.size };
   }
 
-  /** `own`: a bitmap of the partitions that this member owns. */
-  setOwn(own: Uint8Array): void {
+  /** `own`: a bitmap of the partitions that this member counts. `isBorrowed`: it owns none, so these are another member's. */
+  setOwn(own: Uint8Array, isBorrowed = false): void {
     const { counts } = this.#context;
+    this.#context = { ...this.#context, isBorrowed };
     counts.setOwn(own);
     if (!this.#restored || counts.scale === 0) return;
     counts.setUsual(ownCountsIn(this.#restored, counts));
@@ -158,8 +163,9 @@ export class ActiveSeries {
         if (!(error instanceof OwnersNeeded)) throw error;
         const told = await owners.ask(Float64Array.from(error.keys));
         // To refuse an active series would be worse than to exceed a limit. So a series is accepted if no owner knows better.
+        const { counts, isBorrowed } = this.#context;
         for (const [index, key] of error.keys.entries()) {
-          answers.set(key, told[index] === 1 || (told[index] === 2 && !this.#context.counts.isOwn(key)));
+          answers.set(key, told[index] === 1 || (told[index] === 2 && (isBorrowed || !counts.isOwn(key))));
         }
       }
     }

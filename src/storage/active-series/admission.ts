@@ -3,6 +3,7 @@
 //
 // A series that is active is always accepted. In a cluster it may be active without this node knowing, because its sender came from
 // another node. So a series is refused only after its owners were asked: the first pass ends with `OwnersNeeded`.
+// A member that owns nothing sees no writes of other nodes, so it also asks before it accepts one.
 import { decodeLabels, tenantLabel, type WriteSender } from '../../model/index.ts';
 import type { WireBatch } from '../../wasm/index.ts';
 import type { WriteRejection, WrittenCounts } from '../contracts.ts';
@@ -45,6 +46,8 @@ export interface AdmissionContext {
   readonly examples: Examples;
   readonly name: SeriesName;
   readonly ruleNames: RuleMetricNames;
+  /** The node counts the partitions of another member. These counts are only as recent as its last question to the owners. */
+  readonly isBorrowed: boolean;
   onRefused(seriesCount: number): void;
 }
 
@@ -92,8 +95,8 @@ export class SeriesAdmission {
 
   /** `index`: among the new series of the batch. */
   accepts(index: number, labels: Uint8Array): boolean {
-    const { counts, rules, examples, ruleNames } = this.#context;
-    const { sender } = this.#terms;
+    const { counts, rules, examples, ruleNames, isBorrowed } = this.#context;
+    const { sender, answers } = this.#terms;
     counts.table.fetchAhead(this.#keys, index);
     const name = this.#context.name.read(labels);
     const fingerprint = this.fingerprints[index] as Uint8Array;
@@ -111,6 +114,10 @@ export class SeriesAdmission {
     const hasHistograms = this.#histograms.size > 0 && this.#histograms.has(row);
     const key = hasHistograms ? seriesKeyOf(this.#histogramFingerprint(labels)) : (this.#keys[index] as number);
     if (counts.table.touch(key, 0)) return true;
+    if (isBorrowed && answers && !answers.has(key)) {
+      this.#unanswered.push(key);
+      return false;
+    }
     const metric = counts.metricOf(name.tenant, name.metric);
     let reached: ReachedLimit | undefined;
     if (isOfAlert) reached = rules.reachedByAlerts(metric, counts);

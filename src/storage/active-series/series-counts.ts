@@ -1,7 +1,8 @@
 // The active series of each tenant and metric, and what each metric has gained and been refused in the last hour.
 //
 // A node counts the series of its own partitions. A hash spreads series evenly, so `scale` makes that an estimate for the cluster. The
-// table also holds series of other partitions, which the node has accepted from clients or as hints.
+// table also holds series of other partitions, which the node has accepted from clients or as hints. A member that owns nothing, as while
+// it leaves, takes the partitions of another member as its own.
 //
 // A metric has a *usual* count: its highest of the last hours. If its sender was cut off, it may come back to that, also at a limit.
 //

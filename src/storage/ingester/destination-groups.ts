@@ -7,12 +7,14 @@ export class DestinationGroups {
   /** The group of each partition. */
   readonly groupOf: Uint16Array;
   readonly #own: Uint8Array;
+  readonly #counted: Uint8Array;
   readonly #others: readonly Uint8Array[];
 
-  constructor({ groupOf, own, others }: WriteGroups) {
+  constructor({ groupOf, own, others, borrowed }: WriteGroups) {
     assert(groupOf.length === partitionsCount, 'each partition has a group');
     this.groupOf = groupOf;
     this.#own = own;
+    this.#counted = borrowed ?? own;
     this.#others = others;
   }
 
@@ -23,11 +25,11 @@ export class DestinationGroups {
     return new DestinationGroups({ groupOf, own: new Uint8Array(partitionsBytes), others: [] });
   }
 
-  /** A bitmap of the partitions that this node stores. */
-  ownPartitions(): Uint8Array {
+  /** A bitmap of the partitions whose active series this node counts. */
+  countedPartitions(): Uint8Array {
     const bitmap = new Uint8Array(partitionsBytes);
     for (let partition = 0; partition < partitionsCount; partition++) {
-      if (!holdsPartition(this.#own, this.groupOf[partition] as number)) continue;
+      if (!holdsPartition(this.#counted, this.groupOf[partition] as number)) continue;
       addPartition(bitmap, partition);
     }
     return bitmap;

@@ -112,7 +112,7 @@ export class IngesterReplication {
   setGroups(groups: WriteGroups): void {
     this.#destinations = new DestinationGroups(groups);
     this.#groupedHeadId = undefined;
-    this.#host.activeSeries.setOwn(this.#destinations.ownPartitions());
+    this.#host.activeSeries.setOwn(this.#destinations.countedPartitions(), groups.borrowed !== undefined);
   }
 
   /**
