@@ -46,6 +46,7 @@ export const gateFiles = [
   'test/engine/replica-corrections.long.test.ts',
   'test/engine/retention.long.test.ts',
   'test/engine/selector-retention.long.test.ts',
+  'test/life/departures.long.test.ts',
   'test/node/cluster-corrections.long.test.ts',
   'test/node/slow-delete.long.test.ts',
 

@@ -7,11 +7,14 @@ import { answeringErrors } from './errors.ts';
 /** The decisions that were passed on, and the answer. */
 async function send(route: 'decommission' | 'remove', queryText: string, form = ''): Promise<string> {
   const decisions: string[] = [];
+  const decide = (what: string, allowsFullDisk: boolean): void =>
+    void decisions.push(allowsFullDisk ? `${what}, even if full` : what);
   const control: ClusterControl = {
     status: async () => undefined,
+    roomWithout: () => assert.fail(),
     recommission: async () => void decisions.push('stay'),
-    decommission: async (isForced) => void decisions.push(isForced ? 'leave by force' : 'leave'),
-    remove: async (node) => void decisions.push(`remove ${node}`),
+    decommission: async (isForced, allowsFullDisk) => decide(isForced ? 'leave by force' : 'leave', allowsFullDisk),
+    remove: async (node, allowsFullDisk) => decide(`remove ${node}`, allowsFullDisk),
   };
   const request: HttpRequest = {
     method: 'POST',
@@ -40,13 +43,23 @@ test('parameters come from the query string or from the form', async () => {
   assert.equal(await send('decommission', '', 'force=true'), '204 leave by force');
   assert.equal(await send('remove', 'node=a%3A7946'), '204 remove a:7946');
   assert.equal(await send('remove', '', 'node=a:7946'), '204 remove a:7946');
+  assert.equal(await send('decommission', 'allow_full_disk=true'), '204 leave, even if full');
+  assert.equal(await send('remove', 'node=a', 'allow_full_disk=true'), '204 remove a, even if full');
 });
 
 test('a request that is not completely understood decides nothing', async () => {
-  for (const text of ['force=yes', 'force=true;', 'node=a', 'force=true&force=false', 'force=%']) {
+  for (const text of ['force=yes', 'force=true;', 'node=a', 'force=true&force=false', 'force=%', 'allow_full_disk=1']) {
     assert.equal(await send('decommission', text), '400', text);
   }
-  for (const text of ['', 'node=', 'name=a', 'node=a&node=b', 'node=a&force=true', 'node=%ff']) {
+  for (const text of [
+    '',
+    'node=',
+    'name=a',
+    'node=a&node=b',
+    'node=a&force=true',
+    'node=%ff',
+    'node=a&allow_full_disk=yes',
+  ]) {
     assert.equal(await send('remove', text), '400', text);
   }
 });

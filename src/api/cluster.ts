@@ -1,25 +1,36 @@
 // Cluster operations: the status as this node sees it, and the decisions that only an operator can make. These are
 // to decommission this node, to take that back, and to remove a node that will not come back.
 import type { HttpHandler } from '../ports/index.ts';
-import { ApiError, invalidParameter } from './errors.ts';
-import { readChangeParameters } from './parameters.ts';
+import { ApiError, invalidParameter, successAnswer } from './errors.ts';
+import { Parameters, readChangeParameters } from './parameters.ts';
+import type { RoomPage } from './status-pages.ts';
 
 export interface ClusterControl {
   /** Returns a value that can be sent as JSON. */
   status(): Promise<unknown>;
-  decommission(isForced: boolean): Promise<void>;
+  /** Without a name: without this node. */
+  roomWithout(node: string | undefined): Promise<RoomPage>;
+  decommission(isForced: boolean, allowsFullDisk: boolean): Promise<void>;
   recommission(): Promise<void>;
-  remove(node: string): Promise<void>;
+  remove(node: string, allowsFullDisk: boolean): Promise<void>;
+}
+
+function switchIn(parameters: Parameters, name: string): boolean {
+  const text = parameters.get(name);
+  if (['', 'true', 'false'].includes(text)) return text === 'true';
+  throw invalidParameter(name, `cannot parse ${JSON.stringify(text)}: "true" or "false" is expected`);
+}
+
+export function roomHandler(control: ClusterControl): HttpHandler {
+  return async ({ queryText }) =>
+    successAnswer(await control.roomWithout(new Parameters(queryText).get('node') || undefined));
 }
 
 /** Answers when the decision is on disk. The status shows its progress. */
 export function decommissionHandler(control: ClusterControl): HttpHandler {
   return async (request) => {
-    const force = (await readChangeParameters(request, { once: ['force'] })).get('force');
-    if (!['', 'true', 'false'].includes(force)) {
-      throw invalidParameter('force', `cannot parse ${JSON.stringify(force)}: "true" or "false" is expected`);
-    }
-    await control.decommission(force === 'true');
+    const parameters = await readChangeParameters(request, { once: ['force', 'allow_full_disk'] });
+    await control.decommission(switchIn(parameters, 'force'), switchIn(parameters, 'allow_full_disk'));
     return { status: 204, headers: {} };
   };
 }
@@ -34,9 +45,10 @@ export function recommissionHandler(control: ClusterControl): HttpHandler {
 
 export function removeHandler(control: ClusterControl): HttpHandler {
   return async (request) => {
-    const node = (await readChangeParameters(request, { once: ['node'] })).get('node');
+    const parameters = await readChangeParameters(request, { once: ['node', 'allow_full_disk'] });
+    const node = parameters.get('node');
     if (node === '') throw new ApiError('bad_data', 'the parameter node is missing: the name of the node to remove');
-    await control.remove(node);
+    await control.remove(node, switchIn(parameters, 'allow_full_disk'));
     return { status: 204, headers: {} };
   };
 }

@@ -102,6 +102,7 @@ const typeByCode: Readonly<Partial<Record<ErrorCode, ErrorType>>> = {
   CLUSTER_STANDALONE: 'bad_data',
   CLUSTER_NOT_ACTIVE: 'execution',
   CLUSTER_NOT_LEAVING: 'execution',
+  CLUSTER_NO_ROOM: 'execution',
   CLUSTER_TOO_SMALL: 'execution',
   FORWARD_BACKLOG: 'execution',
   CLUSTER_ALIVE: 'execution',

@@ -1,7 +1,13 @@
 export { absentRoutes } from './absent.ts';
 export { answerCall, type ApiAnswer } from './answer.ts';
 export type { ApiCall, GatheredReports, QueryContext, QueryEndpoint } from './call.ts';
-export { type ClusterControl, decommissionHandler, recommissionHandler, removeHandler } from './cluster.ts';
+export {
+  type ClusterControl,
+  decommissionHandler,
+  recommissionHandler,
+  removeHandler,
+  roomHandler,
+} from './cluster.ts';
 export { type DeleteSeriesDependencies, deleteSeriesHandler } from './delete-series.ts';
 export {
   type ActiveQueries,

@@ -283,6 +283,16 @@ export interface ShownSizeExcess {
   readonly beforeMs: number;
   /** When it will, if the node keeps running. Null: it waits for parts to move to the bucket. */
   readonly restEndMs: number | null;
+  /** Its day of grace begins when a hand-over of partitions ends, so `restEndMs` is the earliest time. */
+  readonly isHandingOver: boolean;
+}
+
+/** GET /api/v1/admin/cluster/room: what will no longer fit when a member has gone. */
+export interface RoomPage {
+  /** Whole sentences. Empty if everything is known to fit. */
+  readonly warnings: readonly string[];
+  /** The members whose disk would fill. */
+  readonly fullNodes: readonly string[];
 }
 
 export interface ShownVitals {

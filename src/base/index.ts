@@ -27,5 +27,5 @@ export { SeededRandom } from './random.ts';
 export { checked, runWithoutPause, uncounted, type Steps } from './steps.ts';
 export { type Attributes, Span, Trace } from './trace.ts';
 export { proxyUrlForm, proxyUrlOf, withoutPassword } from './urls.ts';
-export { dayMs, gib, hourMs, kib, mib, minuteMs, retentionText, secondMs, weekMs, yearMs } from './units.ts';
+export { dayMs, gib, hourMs, kib, mib, minuteMs, retentionText, secondMs, sizeText, weekMs, yearMs } from './units.ts';
 export { remembering } from './remembering.ts';

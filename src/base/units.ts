@@ -15,3 +15,9 @@ export function retentionText(durationMs: number): string {
   if (durationMs >= 2 * dayMs) return `${Math.round(durationMs / dayMs)} days`;
   return `${Math.round((durationMs / hourMs) * 10) / 10} hours`;
 }
+
+export function sizeText(sizeBytes: number): string {
+  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, sizeBytes)) / 10));
+  const number = sizeBytes / 1024 ** power;
+  return `${power > 0 && number < 100 ? number.toFixed(1) : Math.round(number)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`;
+}

@@ -1,10 +1,10 @@
 // `timbala bucket …`: asks a running node for the stores in its bucket, and has a lost one removed.
 import type { ListedStore, RemovedStore } from '../server/index.ts';
+import { sizeText } from '../base/index.ts';
 import { askApi } from './ask-api.ts';
 import { nodeAt } from './asked-node.ts';
 import type { BucketCommand } from './bucket-arguments.ts';
 import { type ConfirmPorts, demandYes } from './confirm.ts';
-import { sizeText } from './progress.ts';
 import { tableRows } from './table.ts';
 
 /** Throws COMMAND_INVALID, CLUSTER_NOT_REACHED, and the errors of the node. */

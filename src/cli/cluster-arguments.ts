@@ -21,6 +21,7 @@ export interface ClusterCommand {
   /** Address of the node that gets the request: HOST:PORT, or a URL, which may contain a user and a password. */
   readonly httpAddress: string;
   readonly isForced: boolean;
+  readonly allowsFullDisk?: boolean;
   /** How long `may-stop` waits for a yes. */
   readonly waitMs?: number;
 }
@@ -32,6 +33,10 @@ interface ActionHelp {
   readonly about: string;
   readonly options?: OptionTable;
 }
+
+const fullDiskOption: OptionTable = {
+  'allow-full-disk': ['', "proceeds even if the node's data would fill the disk of another node"],
+};
 
 const actionHelps = {
   status: {
@@ -50,8 +55,11 @@ const actionHelps = {
     summary: "moves a node's data to the other nodes, and takes it out of the cluster",
     about:
       'Moves the data of the node at --http-addr to the other nodes, and takes it out of the cluster. Wait until\n' +
-      'timbala cluster status shows it as left, and then stop it.',
-    options: { force: ['', 'proceeds even if fewer than three nodes would remain, or samples wait to be forwarded'] },
+      'timbala cluster status shows it as left, and then stop it. The command first says what will no longer fit.',
+    options: {
+      force: ['', 'proceeds even if fewer than three nodes would remain, or samples wait to be forwarded'],
+      ...fullDiskOption,
+    },
   },
   recommission: {
     summary: 'cancels a decommission',
@@ -62,7 +70,9 @@ const actionHelps = {
     summary: 'removes a node that will not return',
     about:
       'Removes a node that will not return; the others make new copies of its samples. NODE is its name in\n' +
-      'timbala cluster status. --http-addr names any other node. For a node that still runs, use decommission instead.',
+      'timbala cluster status. --http-addr names any other node. For a node that still runs, use decommission instead.\n' +
+      'The command first says what will no longer fit.',
+    options: fullDiskOption,
   },
 } satisfies Readonly<Record<string, ActionHelp>>;
 
@@ -91,7 +101,8 @@ export function clusterHelp(action: ClusterAction | undefined): string {
 }
 
 const clusterUsage =
-  'timbala cluster status|may-stop|decommission|recommission|remove NODE [--http-addr=HOST:PORT|URL] [--wait=TIME] [--force]';
+  'timbala cluster status|may-stop|decommission|recommission|remove NODE [--http-addr=HOST:PORT|URL] ' +
+  '[--wait=TIME] [--force] [--allow-full-disk]';
 
 /** Throws COMMAND_INVALID. */
 export function parseClusterCommand(argv: readonly string[], environment: Environment): ClusterCommand | HelpCommand {
@@ -115,6 +126,7 @@ export function parseClusterCommand(argv: readonly string[], environment: Enviro
     node,
     httpAddress: given.httpAddress,
     isForced,
+    ...(given.has('allow-full-disk') && { allowsFullDisk: true }),
     ...(waitText !== undefined && { waitMs: parseWait(waitText) }),
   };
 }

@@ -3,6 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { hourMs, yearMs } from '../base/index.ts';
+import type { ClusterCommand } from './cluster-arguments.ts';
 import { runClusterCommand, statusText } from './cluster.ts';
 
 const member = {
@@ -14,6 +15,8 @@ const member = {
   isSelf: false,
   mayHoldAlone: false,
 } as const;
+const run = (command: ClusterCommand, timeoutMs?: number): Promise<string> =>
+  runClusterCommand(command, assert.fail, timeoutMs);
 const nobody = { members: [], losses: [], underWay: [], gossip: [], connections: [] };
 
 test('the status begins with its verdict, and lists members, work in progress, and lost stores', () => {
@@ -84,28 +87,22 @@ test('a refusal is shown with its text, and an unreachable node with its address
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const httpAddress = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const command = { kind: 'cluster', action: 'remove', node: 'a:1', httpAddress, isForced: false } as const;
-  await assert.rejects(runClusterCommand(command), {
+  await assert.rejects(run(command), {
     message: 'CLUSTER_REFUSED: CLUSTER_ALIVE: POST /api/v1/admin/cluster/remove?node=a%3A1',
   });
   await new Promise((resolve) => server.close(resolve));
-  await assert.rejects(runClusterCommand(command), /CLUSTER_NOT_REACHED: .*ECONNREFUSED.*--http-addr/);
+  await assert.rejects(run(command), /CLUSTER_NOT_REACHED: .*ECONNREFUSED.*--http-addr/);
 });
 
 test('a node that does not answer and another kind of server give different errors', async () => {
   const server = createServer((request, response) => {
-    if (request.method === 'GET') response.end('<html>welcome</html>');
+    if (request.url?.endsWith('/status/cluster')) response.end('<html>welcome</html>');
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const httpAddress = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const command = { kind: 'cluster', node: '', httpAddress, isForced: false } as const;
-  await assert.rejects(
-    runClusterCommand({ ...command, action: 'status' }),
-    /CLUSTER_REFUSED: .* is not a Timbala node/,
-  );
-  await assert.rejects(
-    runClusterCommand({ ...command, action: 'decommission' }, 50),
-    /CLUSTER_NOT_REACHED: .*timeout.*--http-addr/,
-  );
+  await assert.rejects(run({ ...command, action: 'status' }), /CLUSTER_REFUSED: .* is not a Timbala node/);
+  await assert.rejects(run({ ...command, action: 'decommission' }, 50), /CLUSTER_NOT_REACHED: .*timeout.*--http-addr/);
   server.closeAllConnections();
   await new Promise((resolve) => server.close(resolve));
 });
@@ -114,17 +111,43 @@ test('a URL may have HTTPS, a path, and a log-in', async () => {
   const seen: (string | undefined)[] = [];
   const server = createServer(({ url, headers }, response) => {
     seen.push(url, headers.authorization);
-    response.end();
+    response.end(JSON.stringify({ data: { warnings: [] } }));
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
   const command = { kind: 'cluster', action: 'remove', node: 'a:1', isForced: false } as const;
-  await runClusterCommand({ ...command, httpAddress: `http://alice:p%40ss%3A%C3%A4@127.0.0.1:${port}/timbala/` });
+  await run({ ...command, httpAddress: `http://alice:p%40ss%3A%C3%A4@127.0.0.1:${port}/timbala/` });
   const credentials = Buffer.from('alice:p@ss:ä').toString('base64');
-  assert.deepEqual(seen, ['/timbala/api/v1/admin/cluster/remove?node=a%3A1', `Basic ${credentials}`]);
+  const expected = ['room', 'remove'].map((end) => [
+    `/timbala/api/v1/admin/cluster/${end}?node=a%3A1`,
+    `Basic ${credentials}`,
+  ]);
+  assert.deepEqual(seen, expected.flat());
   await new Promise((resolve) => server.close(resolve));
-  const secret = runClusterCommand({ ...command, httpAddress: 'alice:se%cret@127.0.0.1:1' });
+  const secret = run({ ...command, httpAddress: 'alice:se%cret@127.0.0.1:1' });
   await assert.rejects(secret, ({ message }: Error) => /neither HOST:PORT/.test(message) && !message.includes('cret'));
+});
+
+test('warnings about the room come before the change, and a node of 0.6.0 gets no parameter that it would refuse', async (t) => {
+  const events: string[] = [];
+  let isOlder = false;
+  const server = createServer(({ method, url = '' }, response) => {
+    if (method === 'POST') events.push(url.replace('/api/v1/admin/cluster/', ''));
+    else if (isOlder) response.statusCode = 404;
+    response.end(JSON.stringify({ data: { warnings: ['The disk of b would fill.'] } }));
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  t.after(() => server.close());
+  const httpAddress = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const command = { kind: 'cluster', action: 'decommission', node: '', httpAddress, isForced: false } as const;
+  for (isOlder of [false, true])
+    await runClusterCommand({ ...command, allowsFullDisk: true }, (text) => events.push(text));
+  assert.deepEqual(events, [
+    'The disk of b would fill.\n',
+    'decommission?force=false&allow_full_disk=true',
+    `The room on the other nodes is unknown, because the node at ${httpAddress} runs an earlier version.\n`,
+    'decommission?force=false',
+  ]);
 });
 
 test('may-stop waits for a yes, gives the reason for a no, and also works with a node of 0.2.0', async () => {
@@ -141,13 +164,13 @@ test('may-stop waits for a yes, gives the reason for a no, and also works with a
   const needed = /CLUSTER_NEEDS_NODE: do not stop .* No node may fail: b is being rebuilt\.$/;
   try {
     answers = ['no\n', 'no\n', 'yes\n'];
-    await assert.rejects(runClusterCommand(command), needed);
-    assert.match(await runClusterCommand({ ...command, waitMs: hourMs }), /may stop/);
-    await assert.rejects(runClusterCommand(command), needed);
+    await assert.rejects(run(command), needed);
+    assert.match(await run({ ...command, waitMs: hourMs }), /may stop/);
+    await assert.rejects(run(command), needed);
     tolerance = { level: 'full', text: 'Any one node may fail.' };
-    assert.match(await runClusterCommand(command), /may stop/);
+    assert.match(await run(command), /may stop/);
   } finally {
     await new Promise((resolve) => server.close(resolve));
   }
-  await assert.rejects(runClusterCommand({ ...command, waitMs: hourMs }), /CLUSTER_NOT_REACHED/);
+  await assert.rejects(run({ ...command, waitMs: hourMs }), /CLUSTER_NOT_REACHED/);
 });

@@ -2,7 +2,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reportIfBug, retentionText, secondMs, TimbalaError } from '../base/index.ts';
 import { SystemClock } from '../node/index.ts';
-import { type ClusterStatusPage, mayStop, type ProblemsPage, whyNeededByPeers } from '../server/index.ts';
+import {
+  type ClusterStatusPage,
+  mayStop,
+  type ProblemsPage,
+  type RoomPage,
+  whyNeededByPeers,
+} from '../server/index.ts';
 import {
   answerFailure,
   type AskedNode,
@@ -16,17 +22,31 @@ import {
 import type { ClusterCommand } from './cluster-arguments.ts';
 import { tableRows } from './table.ts';
 
-/** Returns the text to print. Throws CLUSTER_NOT_REACHED, CLUSTER_REFUSED, CLUSTER_NEEDS_NODE. */
+/**
+ * Returns the text to print at the end. `warn` gets what must be said before a node goes. Throws CLUSTER_NOT_REACHED, CLUSTER_REFUSED,
+ * CLUSTER_NEEDS_NODE.
+ */
 export async function runClusterCommand(
-  { action, node: other, httpAddress, isForced, waitMs = 0 }: ClusterCommand,
+  { action, node: other, httpAddress, isForced, allowsFullDisk = false, waitMs = 0 }: ClusterCommand,
+  warn: (text: string) => void = () => {},
   timeoutMs = patienceMs,
 ): Promise<string> {
   const node = nodeAt(httpAddress);
   if (action === 'status')
     return statusText(await statusOf(node, timeoutMs)) + problemsText(await problemsOf(node, timeoutMs));
   if (action === 'may-stop') return awaitMayStop(node, waitMs, timeoutMs);
+  const depart = async (path: string): Promise<void> => {
+    const checksRoom = await warnOfRoom(node, other, warn, timeoutMs);
+    // An earlier version would refuse the parameter.
+    await ask(
+      node,
+      `admin/cluster/${path}${allowsFullDisk && checksRoom ? '&allow_full_disk=true' : ''}`,
+      'POST',
+      timeoutMs,
+    );
+  };
   if (action === 'decommission') {
-    await ask(node, `admin/cluster/decommission?force=${isForced}`, 'POST', timeoutMs);
+    await depart(`decommission?force=${isForced}`);
     return (
       `The node at ${node.host} is sending its samples to the other nodes. Stop it ` +
       'when timbala cluster status shows it as "left".\n'
@@ -38,8 +58,26 @@ export async function runClusterCommand(
     if (state === 'active') return `The node at ${node.host} was not leaving; nothing was changed.\n`;
     return `The node at ${node.host} is active again. The other nodes send back the samples that it had handed over.\n`;
   }
-  await ask(node, `admin/cluster/remove?node=${encodeURIComponent(other)}`, 'POST', timeoutMs);
+  await depart(`remove?node=${encodeURIComponent(other)}`);
   return `${other} is removed. The other nodes make new copies of its samples; timbala cluster status shows when they are done.\n`;
+}
+
+/** `target` is empty for the node itself. Returns false if its version does not check the room. */
+async function warnOfRoom(
+  node: AskedNode,
+  target: string,
+  warn: (text: string) => void,
+  timeoutMs: number,
+): Promise<boolean> {
+  const path = `api/v1/admin/cluster/room?node=${encodeURIComponent(target)}`;
+  const { ok, status, body } = await request(node, path, 'GET', timeoutMs);
+  if (status === 404) {
+    warn(`The room on the other nodes is unknown, because the node at ${node.host} runs an earlier version.\n`);
+    return false;
+  }
+  // After a refusal, the request for the change gets the same one, or a more exact one.
+  if (ok) for (const warning of dataIn<RoomPage>(body, 'warnings', node.host).warnings) warn(`${warning}\n`);
+  return true;
 }
 
 /** Answers take seconds at most. For example, removing a node waits two seconds for it. */
@@ -83,7 +121,7 @@ async function askMayStop(node: AskedNode, timeoutMs: number): Promise<boolean> 
 }
 
 async function statusOf(node: AskedNode, timeoutMs: number): Promise<ClusterStatusPage> {
-  return pageOf(await ask(node, 'status/cluster', 'GET', timeoutMs), node.host);
+  return dataIn<ClusterStatusPage>(await ask(node, 'status/cluster', 'GET', timeoutMs), 'state', node.host);
 }
 
 /** The problems of single members. The status itself tells those of the cluster. Empty if the node, like 0.3.0, does not list them. */
@@ -119,10 +157,11 @@ async function request(node: AskedNode, path: string, method: string, patienceMs
   return { ...answer, body: answer.body.toString() };
 }
 
-function pageOf(answer: string, httpAddress: string): ClusterStatusPage {
+/** `field`: one that every such page has. */
+function dataIn<Page>(answer: string, field: keyof Page, httpAddress: string): Page {
   try {
-    const { data } = JSON.parse(answer) as { data?: ClusterStatusPage };
-    if (data?.state !== undefined) return data;
+    const { data } = JSON.parse(answer) as { data?: Page };
+    if (data?.[field] !== undefined) return data;
   } catch {
     // The page of another server.
   }

@@ -86,7 +86,7 @@ export const commands = {
   cluster: command(
     'shows the cluster of a running node, or changes its members',
     parseClusterCommand,
-    async (parsed, { print }) => print(await (await import('./cluster.ts')).runClusterCommand(parsed)),
+    async (parsed, { print }) => print(await (await import('./cluster.ts')).runClusterCommand(parsed, print)),
   ),
   rules: ofRules('rules', 'checks and tests rule files, sends them to a cluster, and backfills recording rules'),
   config: ofRules(

@@ -81,9 +81,3 @@ function durationText(durationMs: number): string {
 
 export const count = (number: number, what: string): string =>
   `${number.toLocaleString('en')} ${what}${number === 1 ? '' : 's'}`;
-
-export function sizeText(sizeBytes: number): string {
-  const power = Math.min(4, Math.floor(Math.log2(Math.max(1, sizeBytes)) / 10));
-  const number = sizeBytes / 1024 ** power;
-  return `${power > 0 && number < 100 ? number.toFixed(1) : Math.round(number)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`;
-}

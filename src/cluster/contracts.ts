@@ -9,6 +9,7 @@ import {
   type DropReach,
   type Extent,
   type FingerprintRange,
+  type HandOverStep,
   type PastRetention,
   type PieceChunk,
   type PieceExtent,
@@ -232,6 +233,8 @@ export interface LocalStore {
    * in force. It takes effect before any later `applyDeletes` or `setHorizons`, even if the caller does not wait for it.
    */
   dropBefore(past: PastRetention, deletes: readonly DeleteRequest[]): Promise<void>;
+  /** The limit in bytes waits for a hand-over. When this resolves, `sizeFloorMs` takes the step into account. */
+  noteHandOver?(step: HandOverStep): Promise<void>;
   /**
    * Applies retention by selector, until the next call or the next start. Reads and decoding leave out what is hidden. Digests, scans
    * and pieces leave out only what is removed. That may go from the disk at any time, but not after a call that lets it count again.

@@ -7,8 +7,10 @@ import { reportIfBug, TimbalaError } from '../base/index.ts';
 import { entryFields } from './cluster-state/index.ts';
 import type { NodeName } from './contracts.ts';
 import { ownerToken, replicasCount } from './decisions.ts';
+import type { HandOver } from './fill/index.ts';
 import { type Greeter, isAbsence } from './hello.ts';
 import type { NodeState } from './node-state.ts';
+import type { RoomSurvey } from './rebalance/index.ts';
 
 /** Ends the node's wish to leave, if it has one. */
 export function forgetWishToLeave(state: NodeState): Promise<void> {
@@ -19,30 +21,34 @@ export function forgetWishToLeave(state: NodeState): Promise<void> {
 export class Departures {
   readonly #state: NodeState;
   readonly #greeter: Greeter;
+  readonly #handOver: HandOver;
+  readonly #room: RoomSurvey | undefined;
   /** Requests at the same time share one check: the end of the first would take back the wish of the second. */
   #checkedLeave: Promise<void> | undefined;
 
-  constructor(state: NodeState, greeter: Greeter) {
+  constructor(state: NodeState, greeter: Greeter, handOver: HandOver, room: RoomSurvey | undefined) {
     this.#state = state;
     this.#greeter = greeter;
+    this.#handOver = handOver;
+    this.#room = room;
   }
 
   /**
-   * Gives up this node's partitions. It hands over its samples, and is then `left`. Throws CLUSTER_NOT_ACTIVE, and
-   * CLUSTER_TOO_SMALL unless it is forced.
+   * Gives up this node's partitions. It hands over its samples, and is then `left`. Throws CLUSTER_NOT_ACTIVE,
+   * CLUSTER_TOO_SMALL unless it is forced, and CLUSTER_NO_ROOM unless that is allowed.
    */
-  async decommission(isForced: boolean): Promise<void> {
+  async decommission(isForced: boolean, allowsFullDisk: boolean): Promise<void> {
     const { name, self, clusterState } = this.#state;
     if (self?.state !== 'active') {
       throw new TimbalaError('CLUSTER_NOT_ACTIVE', `${name} is ${self?.state ?? 'no member'}`);
     }
-    if (isForced) return this.#leave();
+    if (isForced) return this.#leave(allowsFullDisk);
     if (clusterState.actives.length <= replicasCount) throw tooSmall(clusterState.actives.length - 1, []);
-    this.#checkedLeave ??= this.#leaveIfOthersStay().finally(() => (this.#checkedLeave = undefined));
+    this.#checkedLeave ??= this.#leaveIfOthersStay(allowsFullDisk).finally(() => (this.#checkedLeave = undefined));
     return this.#checkedLeave;
   }
 
-  async #leaveIfOthersStay(): Promise<void> {
+  async #leaveIfOthersStay(allowsFullDisk: boolean): Promise<void> {
     const state = this.#state;
     const { wantsToLeave } = entryFields;
     await state.changeOwn((own) => wantsToLeave.set(own, true));
@@ -55,14 +61,15 @@ export class Departures {
       });
       const stayingCount = others.length - doubts.length;
       if (stayingCount < replicasCount) throw tooSmall(stayingCount, doubts);
-      await this.#leave();
+      await this.#leave(allowsFullDisk);
     } finally {
       await forgetWishToLeave(state);
     }
   }
 
-  #leave(): Promise<void> {
-    return this.#state.changeOwn((own) => (own.state === 'active' ? { state: 'leaving' } : undefined));
+  async #leave(allowsFullDisk: boolean): Promise<void> {
+    if (!allowsFullDisk) await this.#room?.refuseFullDisks(this.#state.name);
+    await this.#state.changeOwn((own) => (own.state === 'active' ? { state: 'leaving' } : undefined));
   }
 
   /** Takes back a leave that has not finished. Does nothing on an active node. Throws CLUSTER_NOT_LEAVING. */
@@ -82,8 +89,11 @@ export class Departures {
     await this.#greeter.greetAll();
   }
 
-  /** Removes a node that will not return. Throws CLUSTER_ALIVE while the node responds, even with a refusal. */
-  async remove(target: NodeName): Promise<void> {
+  /**
+   * Removes a node that will not return. Throws CLUSTER_ALIVE while the node responds, even with a refusal, and CLUSTER_NO_ROOM unless
+   * that is allowed.
+   */
+  async remove(target: NodeName, allowsFullDisk: boolean): Promise<void> {
     const isAnswering = await this.#greeter.greet(target).then(
       () => true,
       (error: unknown) => reportIfBug(error) ?? !isAbsence(error),
@@ -94,7 +104,16 @@ export class Departures {
         `${target} still responds; run timbala cluster decommission on that node instead`,
       );
     }
+    if (!allowsFullDisk) await this.#room?.refuseFullDisks(target);
+    if (this.#state.clusterState.members.length === 2) await this.#restSize();
     await this.#state.change((clusterState) => clusterState.withRemoved(target));
+  }
+
+  /** The last member gains no partitions, but its size then decides alone. What the other one has kept from deletion gets its day, too. */
+  async #restSize(): Promise<void> {
+    await this.#handOver.begin();
+    const { floorMs } = this.#state.clusterState;
+    await this.#state.changeOwn((own) => (own.floorMs > floorMs ? { floorMs } : undefined));
   }
 }
 

@@ -26,6 +26,7 @@ const allFormats = {
   generated: 1,
   changes: 1,
   agreement: 1,
+  room: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

@@ -26,6 +26,7 @@ export type Formats = ReadonlyMap<string, number>;
  * `tenants`: series of tenants, and fragments of them; `scraping`: notes and reports about targets; `problems`: the question for a
  * member's problems; `scraped`: writes that say that a member has scraped their samples; `generated`: rules of the Prometheus Operator.
  * `changes`: marks that are told as their difference to those that the asking node knows; `agreement`: digests of selected samples.
+ * `room`: the question for a member's room, before another one leaves.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -48,6 +49,7 @@ const additions: readonly (readonly string[])[] = [
   ['generated'],
   ['changes'],
   ['agreement'],
+  ['room'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

@@ -48,3 +48,4 @@ export type { MemberForBackups } from './backups.ts';
 export type { MemberForLimits } from './active-series.ts';
 export { Clocks } from './clocks.ts';
 export type { RepairFailure } from './repair/index.ts';
+export type { RoomForecast, StoreRoom } from './rebalance/index.ts';

@@ -39,7 +39,7 @@ import {
   type ReadPlan,
   type ReadStream,
 } from './read/index.ts';
-import { Dropper } from './rebalance/index.ts';
+import { Dropper, RoomSurvey } from './rebalance/index.ts';
 import type { ClusterState, Member } from './cluster-state/index.ts';
 import {
   Backoff,
@@ -76,6 +76,7 @@ export class ClusterNode {
   readonly limits: MemberForLimits | undefined;
   readonly repairer: Repairer;
   readonly dropper: Dropper;
+  readonly room: RoomSurvey | undefined;
   readonly #exchange: Exchange;
   readonly #greeter: Greeter;
   readonly #deleter: Deleter;
@@ -118,7 +119,6 @@ export class ClusterNode {
       if (state.self?.state === 'joining') this.#storedBy.add(token);
     });
     this.#deleter = new Deleter(this.state, this.#greeter, this.#toldFormats);
-    this.#departures = new Departures(this.state, this.#greeter);
     this.writer = new Writer(this.state, this.#exchange, timing, this.#toldFormats);
     this.reader = new ClusterReader(
       this.state,
@@ -153,6 +153,9 @@ export class ClusterNode {
     this.shares = new WorkShares(spread);
     ports.members?.connect(spread);
     this.limits = ports.activeSeries && new MemberForLimits(spread, ports.activeSeries);
+    const { place, partitionsCount } = options;
+    this.room = ports.room && new RoomSurvey({ ...spread, place, partitionsCount }, filled, ports.room);
+    this.#departures = new Departures(this.state, this.#greeter, this.filler.handOver, this.room);
     this.#vitals = ports.vitals ?? (() => undefined);
     this.#reports = new Reports(this.state, this.#exchange, this.#toldFormats, timing.askDeadlineMs, () =>
       this.#report(),
@@ -456,16 +459,16 @@ export class ClusterNode {
   }
 
   /** See `Departures`, also for the next two. */
-  decommission(isForced = false): Promise<void> {
-    return this.#departures.decommission(isForced);
+  decommission(isForced = false, allowsFullDisk = false): Promise<void> {
+    return this.#departures.decommission(isForced, allowsFullDisk);
   }
 
   recommission(): Promise<void> {
     return this.#departures.recommission();
   }
 
-  remove(target: NodeName): Promise<void> {
-    return this.#departures.remove(target);
+  remove(target: NodeName, allowsFullDisk = false): Promise<void> {
+    return this.#departures.remove(target, allowsFullDisk);
   }
 }
 

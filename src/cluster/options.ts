@@ -12,6 +12,7 @@ import type { LocalMetadata } from './metric-metadata.ts';
 import type { MemberVitals } from './health/index.ts';
 import type { Members } from './members/index.ts';
 import type { Obstacle } from './peers/index.ts';
+import type { StoreRoom } from './rebalance/index.ts';
 import type { RetentionWish } from './retention.ts';
 import { type ClusterTiming, defaultClusterTiming } from './timing.ts';
 import type { Place } from './topology.ts';
@@ -53,6 +54,8 @@ export interface ClusterPorts {
   readonly visitors?: () => readonly string[];
   /** What this node reports to operators about its process and disk. */
   readonly vitals?: () => MemberVitals | undefined;
+  /** Left out: the node tells nothing of its room, and checks none before a departure. */
+  readonly room?: () => Promise<StoreRoom>;
   /** Type, help and unit of metrics. Left out: the node does not exchange them. */
   readonly metricMetadata?: LocalMetadata;
   /** Without it, the node takes no part in limits of series. */

@@ -90,6 +90,12 @@ export interface PastRetention {
 }
 
 /**
+ * What a hand-over of partitions means for a member. `gains`: it is about to receive the past of further partitions. `gives`: it has some
+ * that it will drop. `lasts`: samples may still be on their way. `ended`: none are.
+ */
+export type HandOverStep = 'gains' | 'gives' | 'lasts' | 'ended';
+
+/**
  * Samples on their way to another node. They refer to series by the sender's head references. The connection sends the
  * definitions of series that the receiver does not know yet, and the receiver maps the references to its own.
  */

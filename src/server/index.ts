@@ -30,6 +30,6 @@ export type { ListedStore } from './bucket/index.ts';
 export type { RemovedStore, WriteRejection } from '../storage/index.ts';
 export { profileSecondsMax } from './bounds.ts';
 export { withSettingNotes } from './setting-notes.ts';
-export type { ProblemsPage } from '../api/index.ts';
+export type { ProblemsPage, RoomPage } from '../api/index.ts';
 export type { NodeFile } from './config-files/node-file.ts';
 export type { ForwardedLabels } from './forward/index.ts';

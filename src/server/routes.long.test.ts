@@ -51,7 +51,7 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
     own: v1('admin/queries/end'),
     one: v1('admin/tsdb/delete_series'),
     node: [
-      ...v1('admin/cluster/decommission admin/cluster/recommission admin/cluster/remove'),
+      ...v1('admin/cluster/decommission admin/cluster/recommission admin/cluster/remove admin/cluster/room'),
       ...v1('admin/bucket/stores admin/bucket/remove'),
       ...v1('admin/restore admin/tsdb/clean_tombstones admin/tsdb/snapshot'),
       '/-/reload',

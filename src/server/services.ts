@@ -20,6 +20,7 @@ import { OperatorService } from './operator/index.ts';
 import type { BodyQueue } from './write/body-queue.ts';
 import type { ClusterMember } from './cluster/member.ts';
 import type { ClusterStatusPage } from './cluster/status.ts';
+import { storeRoom } from './cluster/store-room.ts';
 import { WriteAdmission } from './cluster/write-admission.ts';
 import { ClusterWriteQueue } from './cluster/write-queue.ts';
 import { formatHostPort, type NodeConfig, type NodeFacts } from './config.ts';
@@ -356,6 +357,7 @@ export class NodeServices {
         start,
         actors,
         vitals: () => this.reporter.vitals.current,
+        room: async () => storeRoom(await this.storage.reports.latest(), retention.sizeBytes),
         answerShareCall,
         documents: this.documents.own,
         wantedRetention: () => this.limits.retention.wanted,

@@ -193,6 +193,8 @@ export interface CompactorStatus {
   readonly partsBytes: number;
   /** Bytes of parts that are past retention and wait to be removed; included in `partsBytes`. */
   readonly restingBytes: number;
+  /** About how much of `partsBytes` belongs to dropped partitions, and goes when its part is rewritten. */
+  readonly droppedBytes: number;
   readonly partSamplesCount: number;
   readonly minMs: number | undefined;
   readonly maxMs: number | undefined;
@@ -307,6 +309,8 @@ export interface SizeExcess {
   readonly beforeMs: number;
   /** The end of its day of rest, if the node keeps running. Undefined: it waits for parts to move to the bucket. */
   readonly restEndMs: number | undefined;
+  /** The day begins only when a hand-over of partitions ends, so `restEndMs` is the earliest end. */
+  readonly isHandingOver: boolean;
 }
 
 /** What a compactor reports about itself. */

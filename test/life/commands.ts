@@ -45,7 +45,7 @@ export async function runCommand(
   const ports = { clock, random, print, tell: print, isTerminal: false, ask: undefined };
   const run = async (): Promise<void> => {
     const command = parseArguments(words, {});
-    if (command.kind === 'cluster') return print(await runClusterCommand(command));
+    if (command.kind === 'cluster') return print(await runClusterCommand(command, print));
     if (command.kind === 'rules') return runRuleCommand(command, ports);
     if (command.kind === 'bucket') return runBucketCommand(command, ports);
     if (command.kind === 'lost')

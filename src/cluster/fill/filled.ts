@@ -44,6 +44,11 @@ export class FilledPartitions {
     return new PartitionSet(this.#filled.filter((partition) => !this.#isGone(partition)));
   }
 
+  /** Whether it still has the past of a partition that it no longer owns. */
+  isAnyForeign(): boolean {
+    return this.#state.foreignPartitions().some((partition) => this.#filled.has(partition));
+  }
+
   async add(partitions: readonly number[]): Promise<void> {
     for (const partition of partitions) this.#filled.add(partition);
     if (partitions.length > 0) await this.#save();

@@ -12,6 +12,7 @@ import { commonFormats, type ToldFormats } from '../formats.ts';
 import { PartitionSet } from '../partition-set.ts';
 import type { Topology } from '../topology.ts';
 import type { FilledPartitions } from './filled.ts';
+import { HandOver } from './hand-over.ts';
 import { Mender } from './mender.ts';
 import { type Sender, withWindows } from './plan.ts';
 import { FillProgress, type FillStatus } from './progress.ts';
@@ -34,6 +35,7 @@ export interface FillerPorts {
 
 export class Filler {
   readonly mender: Mender;
+  readonly handOver: HandOver;
   readonly #context: FillContext;
   readonly #filled: FilledPartitions;
   readonly #ports: FillerPorts;
@@ -43,8 +45,9 @@ export class Filler {
   readonly #host: RoundHost;
   /** What other nodes have said that they fill. */
   readonly #others = new Map<NodeName, { readonly partitions: PartitionSet; readonly untilMs: number }>();
-  /** As of `#seen`. */
+  /** These two are as of `#seen`. */
   #lacking: readonly number[] = [];
+  #isGiving = false;
   #seen: { readonly topology: Topology; readonly dropsCount: number } | undefined;
   /** False while a member does not read pieces. */
   #isPossible = true;
@@ -64,6 +67,7 @@ export class Filler {
     this.#context = context;
     this.#filled = filled;
     this.#ports = ports;
+    this.handOver = new HandOver(state);
     this.#sender = new PieceSender(context, filled);
     // The epoch differs after every start.
     let pieceId = Math.floor(state.epoch / 2);
@@ -145,13 +149,16 @@ export class Filler {
   #turn(): void {
     const { state } = this.#context;
     const { topology, dropsCount, clock } = state;
-    // Without a trusted clock it would fetch what is past retention.
-    if (!state.isReady || !state.clocks.hasHeard) return;
+    if (!state.isReady) return;
     if (this.#seen?.topology !== topology || this.#seen.dropsCount !== dropsCount) {
       this.#seen = { topology, dropsCount };
       void this.#filled.forgetDropped();
       this.#noteLacking();
+      this.#isGiving = this.#filled.isAnyForeign();
     }
+    this.handOver.follow({ isLacking: this.#lacking.length > 0, isGiving: this.#isGiving });
+    // Without a trusted clock it would fetch what is past retention.
+    if (!state.clocks.hasHeard) return;
     if (this.#lacking.length > 0) {
       this.#isPossible = this.#allReadPieces;
       if (!this.#isWorking && clock.monotonicMs() >= this.#roundDueMs) void this.#work();
@@ -185,8 +192,7 @@ export class Filler {
   async #work(): Promise<void> {
     const { state, timing } = this.#context;
     this.#isWorking = true;
-    // With a member of an earlier release, repair sends everything.
-    const work = this.#isPossible ? this.#fill(this.#lacking) : this.#filled.add(this.#lacking).then(() => undefined);
+    const work = this.#isPossible ? this.#fill(this.#lacking) : this.#leaveToRepair(this.#lacking);
     const reason = await work.catch((error: unknown) => reportIfBug(error) ?? errorMessage(error));
     this.#stall =
       reason === undefined ? undefined : { sinceMs: this.#stall?.sinceMs ?? state.clock.monotonicMs(), reason };
@@ -195,9 +201,16 @@ export class Filler {
     this.#isWorking = false;
   }
 
+  /** With a member of an earlier release, repair sends everything. */
+  async #leaveToRepair(lacking: readonly number[]): Promise<undefined> {
+    await this.handOver.begin();
+    await this.#filled.add(lacking);
+  }
+
   /** Runs one round. Resolves with the reason if it has left partitions unfilled. */
   async #fill(lacking: readonly number[]): Promise<string | undefined> {
     const { senders, failure } = await this.#askForOffers();
+    await this.handOver.beforeFill(senders);
     const reason = await this.#takeOver(senders, lacking);
     // Pieces may take weeks for what the bucket gives in hours, so they do not begin at its first failure.
     if (reason !== undefined && this.#stalledMs < takeoverPatienceShare * this.#context.timing.fillPatienceMs)

@@ -4,6 +4,7 @@ import {
   type Digest,
   type DropReach,
   type Extent,
+  type HandOverStep,
   type PastRetention,
   type ReadSegment,
   type ReceivedSamples,
@@ -62,6 +63,7 @@ type MarksMethods = { readonly marksForLogCut: (argument: Record<string, never>)
 type CompactorMethods = {
   readonly dropBefore: (argument: { readonly past: PastRetention; readonly rules: readonly RequestedDelete[] }) => void;
   readonly applyDeletes: (rules: readonly RequestedDelete[]) => Promise<AppliedDeletes>;
+  readonly noteHandOver: (step: HandOverStep) => void;
   readonly setHorizons: (retention: SelectorRetention) => void;
   readonly replaceUnreadable: (terms: ReplacementTerms) => void;
   readonly windows: (argument: Record<string, never>) => StoredWindow[];
@@ -190,6 +192,7 @@ export function serveReplicaCompactor(channel: Channel, compactor: ReplicaCompac
   const handlers: Served<CompactorMethods> = {
     dropBefore: ({ past, rules }) => compactor.dropBefore(past, rules),
     applyDeletes: (rules) => compactor.applyDeletes(rules),
+    noteHandOver: (step) => compactor.noteHandOver(step),
     setHorizons: (retention) => compactor.setHorizons(retention),
     replaceUnreadable: (terms) => compactor.replaceUnreadable(terms),
     windows: () => compactor.pieces.windows(),
@@ -225,6 +228,7 @@ export function connectReplicaCompactor(channel: Channel): ReplicaCompactor {
   return {
     dropBefore: (past, rules) => peer.call('dropBefore', { past, rules }),
     applyDeletes: (rules) => peer.call('applyDeletes', rules),
+    noteHandOver: (step) => peer.call('noteHandOver', step),
     setHorizons: (retention) => peer.call('setHorizons', retention),
     replaceUnreadable: (terms) => peer.call('replaceUnreadable', terms),
     pieces: {

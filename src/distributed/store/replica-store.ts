@@ -5,6 +5,7 @@ import {
   type Digest,
   type DropReach,
   type Extent,
+  type HandOverStep,
   type PastRetention,
   type ReadSegment,
   type ReceivedSamples,
@@ -59,6 +60,7 @@ export interface ReplicaCompactor {
   readonly takeover: TakeoverStore;
   dropBefore(past: PastRetention, rules: readonly RequestedDelete[]): Promise<void>;
   applyDeletes(rules: readonly RequestedDelete[]): Promise<AppliedDeletes>;
+  noteHandOver(step: HandOverStep): Promise<void>;
   setHorizons(retention: SelectorRetention): Promise<void>;
   replaceUnreadable(terms: ReplacementTerms): Promise<void>;
   attach(listener: CompactorListener): void;
@@ -309,6 +311,10 @@ export class ReplicaStore implements LocalStore {
 
   dropBefore(past: PastRetention, deletes: readonly DeleteRequest[]): Promise<void> {
     return this.#options.compactor.dropBefore(past, rulesOf(deletes));
+  }
+
+  noteHandOver(step: HandOverStep): Promise<void> {
+    return this.#options.compactor.noteHandOver(step);
   }
 
   setHorizons(retention: SelectorRetention): Promise<void> {

@@ -3,7 +3,15 @@
 import type { WriteBody } from '../../api/index.ts';
 import { type FormerNode, defaultTenant, type WantedRetention } from '../../model/index.ts';
 import { type DocumentSet } from '../../documents/index.ts';
-import { errorMessage, hasCode, partitionsCount, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
+import {
+  errorMessage,
+  hasCode,
+  partitionsCount,
+  present,
+  reportIfBug,
+  type Span,
+  TimbalaError,
+} from '../../base/index.ts';
 import {
   ClusterNode,
   type ClusterState,
@@ -11,6 +19,7 @@ import {
   hostOfName,
   type MemberForBackups,
   type MemberForLimits,
+  type MemberState,
   type MemberVitals,
   nameOfStore,
   type Obstacle,
@@ -23,6 +32,8 @@ import {
   type ReadSelection,
   type ReadStream,
   type RepairFailure,
+  type RoomForecast,
+  type StoreRoom,
   whyAlone,
 } from '../../cluster/index.ts';
 import type { Members } from '../../cluster/members/index.ts';
@@ -59,6 +70,7 @@ export interface ClusterMemberOptions {
   readonly start: StorageStart;
   readonly actors: StorageActors;
   readonly vitals: () => MemberVitals;
+  readonly room: () => Promise<StoreRoom>;
   readonly documents: DocumentSet;
   readonly wantedRetention: () => WantedRetention | undefined;
   /** Called with each cluster state in which tenants are on. */
@@ -288,6 +300,7 @@ export class ClusterMember {
         obstacleOf: (name) => this.#obstacleOf(name),
         visitors: () => this.#gossip.members().flatMap((each) => (each.isAlive && each.metadata?.peerAddress) || []),
         vitals: this.#options.vitals,
+        room: this.#options.room,
         documents: this.#options.documents,
         members: this.#options.members,
         wantedRetention: this.#options.wantedRetention,
@@ -423,6 +436,11 @@ export class ClusterMember {
     return this.#name;
   }
 
+  /** Undefined until the cluster has been found, and if another data directory has taken over the name. */
+  get state(): MemberState | undefined {
+    return this.#node?.state.self?.state;
+  }
+
   /** Retention of the cluster; 0: for ever. Undefined until the cluster has been found. */
   get retentionMs(): number | undefined {
     return this.#node?.state.clusterState.retentionMs;
@@ -478,11 +496,17 @@ export class ClusterMember {
     };
   }
 
-  /** Throws CLUSTER_NOT_ACTIVE, CLUSTER_TOO_SMALL. */
-  async decommission(isForced: boolean): Promise<void> {
+  /** What will no longer fit without a member; by default, without this one. Throws CLUSTER_UNKNOWN_NODE. */
+  async roomWithout(target = this.#name): Promise<RoomForecast> {
+    this.#refuseUnknown(target);
+    return present(this.#joinedNode().room, 'the survey of room').forecastWithout(target);
+  }
+
+  /** Throws CLUSTER_NOT_ACTIVE, CLUSTER_TOO_SMALL, CLUSTER_NO_ROOM. */
+  async decommission(isForced: boolean, allowsFullDisk: boolean): Promise<void> {
     const node = this.#joinedNode();
-    this.#ports.log.info('cluster-decommission', { node: this.#name, isForced });
-    await node.decommission(isForced);
+    this.#ports.log.info('cluster-decommission', { node: this.#name, isForced, allowsFullDisk });
+    await node.decommission(isForced, allowsFullDisk);
   }
 
   /** Throws CLUSTER_NOT_LEAVING. */
@@ -490,8 +514,8 @@ export class ClusterMember {
     await this.#joinedNode().recommission();
   }
 
-  /** Throws CLUSTER_UNKNOWN_NODE, CLUSTER_REMOVE_SELF, CLUSTER_ALIVE. */
-  async remove(target: string): Promise<void> {
+  /** Throws CLUSTER_UNKNOWN_NODE, CLUSTER_REMOVE_SELF, CLUSTER_ALIVE, CLUSTER_NO_ROOM. */
+  async remove(target: string, allowsFullDisk: boolean): Promise<void> {
     const node = this.#joinedNode();
     if (target === this.#name) {
       throw new TimbalaError(
@@ -499,13 +523,18 @@ export class ClusterMember {
         `${target} is this node, and it is running; use decommission instead`,
       );
     }
-    const { members } = node.state.clusterState;
-    if (!members.some(({ name }) => name === target)) {
-      const names = members.map(({ name }) => name).join(', ');
-      throw new TimbalaError('CLUSTER_UNKNOWN_NODE', `no member has the name ${target}; the members are ${names}`);
-    }
-    this.#ports.log.warn('cluster-remove', { target });
-    await node.remove(target);
+    this.#refuseUnknown(target);
+    this.#ports.log.warn('cluster-remove', { target, allowsFullDisk });
+    await node.remove(target, allowsFullDisk);
+  }
+
+  #refuseUnknown(target: string): void {
+    const names = this.#joinedNode().state.clusterState.members.map(({ name }) => name);
+    if (names.includes(target)) return;
+    throw new TimbalaError(
+      'CLUSTER_UNKNOWN_NODE',
+      `no member has the name ${target}; the members are ${names.join(', ')}`,
+    );
   }
 
   /** Rejects with GOSSIP_KEY and then keeps the old keys. */

@@ -5,6 +5,7 @@ import {
   mayStopHandler,
   recommissionHandler,
   removeHandler,
+  roomHandler,
   statusHandler,
 } from '../../api/index.ts';
 import { noAnswer, type NodeRoute, plainAnswer, route } from '../route.ts';
@@ -14,13 +15,14 @@ import { mayStopCheck } from './may-stop.ts';
 export function clusterRoutes(services: NodeServices): NodeRoute[] {
   const cluster: ClusterControl = {
     status: () => services.clusterStatus(),
-    async decommission(isForced) {
+    roomWithout: async (target) => services.joinedMember().roomWithout(target),
+    async decommission(isForced, allowsFullDisk) {
       const member = services.joinedMember();
       if (!isForced) await services.forwarding.demandNoBacklog();
-      await member.decommission(isForced);
+      await member.decommission(isForced, allowsFullDisk);
     },
     recommission: async () => services.joinedMember().recommission(),
-    remove: async (target) => services.joinedMember().remove(target),
+    remove: async (target, allowsFullDisk) => services.joinedMember().remove(target, allowsFullDisk),
   };
   const mayStop = mayStopCheck(services.ports.clock, () => services.member?.freshStatus() ?? services.clusterStatus());
   const status = statusHandler(() => cluster.status());
@@ -37,8 +39,11 @@ export function clusterRoutes(services: NodeServices): NodeRoute[] {
         tenancy: 'none',
       },
     ),
+    route('admin', 'GET /api/v1/admin/cluster/room', 'What will no longer fit without a node', roomHandler(cluster), {
+      parameters: 'node',
+    }),
     route('admin', `${change}/decommission`, 'Decommissions this node', decommissionHandler(cluster), {
-      parameters: 'force',
+      parameters: 'force allow_full_disk',
       ...noAnswer,
     }),
     route(
@@ -49,7 +54,7 @@ export function clusterRoutes(services: NodeServices): NodeRoute[] {
       noAnswer,
     ),
     route('admin', `${change}/remove`, 'Removes a node that will never return', removeHandler(cluster), {
-      parameters: 'node',
+      parameters: 'node allow_full_disk',
       ...noAnswer,
     }),
   ];

@@ -20,6 +20,7 @@ const repeated = (example: string, text: string): ParameterDescription => ({
 
 /** A parameter's name has the same meaning in all routes. */
 export const parameterDescriptions: Readonly<Record<string, ParameterDescription>> = {
+  allow_full_disk: parameter('boolean', 'true', "goes on even if the node's data would fill the disk of another node"),
   batch_size: parameter('integer', '100', 'results in each line of the response'),
   before: parameter('string', '1766260800', 'only earlier samples count: Unix seconds, or RFC 3339'),
   case_sensitive: parameter('boolean', 'true', 'false: matching ignores case'),

@@ -52,7 +52,8 @@ export class LimitsService implements NodeFeature<string | undefined> {
     if (!storage) return ofSeries;
     const isShortened =
       this.retention.hidings(storage, headMinMs).length > 0 || Boolean(storage.retention.sizeExcess?.restEndMs);
-    const help = '1 while stored samples wait for deletion because the time or size of retention was lowered.';
+    const help =
+      '1 while stored samples wait for deletion because retention was lowered, or a member has gained more than its size holds.';
     return [...ofSeries, single('timbala_retention_shortened', help, Number(isShortened))];
   }
 

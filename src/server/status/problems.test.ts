@@ -41,14 +41,15 @@ function unreadable(...causes: ShownUnreadable['cause'][]): Partial<ProblemSourc
   return { storage: { ...storage, parts: { ...storage.parts, unreadable: parts } } };
 }
 
-function aboveSize(restEndMs: number | null): Partial<ProblemSources> {
-  const sizeExcess = { sizeBytes: 1, beforeMs: dayMs, restEndMs };
+function aboveSize(restEndMs: number | null, isHandingOver = false): Partial<ProblemSources> {
+  const sizeExcess = { sizeBytes: 1, beforeMs: dayMs, restEndMs, isHandingOver };
   return { storage: { ...storage, retention: { ...storage.retention, sizeExcess } } };
 }
 
 test('a healthy node has no problems, and each problem has a remedy', () => {
   assert.deepEqual(problemsOf(well), []);
   assert.deepEqual(problemsOf({ ...well, storage: fullIn(30) }), []);
+  assert.deepEqual(problemsOf({ ...well, isReady: false, memberState: 'leaving' }), []);
   const cases: [Partial<ProblemSources>, what: RegExp, remedy: RegExp][] = [
     [
       { isReady: false, storage: { ...storage, head: { ...storage.head, isReplaying: true } } },
@@ -71,6 +72,8 @@ test('a healthy node has no problems, and each problem has a remedy', () => {
     ],
     [unreadable('away'), /can't be listed, so backups do without 1 data file /, /cause/],
     [aboveSize(2 * dayMs), /will delete the samples before 1970-01-02T00:00Z at 1970-01-03T00:00Z/, /larger size/],
+    [{ ...aboveSize(2 * dayMs, true), memberState: 'active' }, /00:00Z a day after the hand-over/, /add a node/],
+    [{ isReady: false, memberState: 'leaving', hindrance: 'its disk fails' }, /not ready: its disk/, /Cluster page/],
     [aboveSize(null), /wait for the bucket/, /larger size/],
     [{ replay: damaged }, /damaged in 1 place /, /log-damaged/],
     [{ repairFailures: [{ owner: 'b', reason: 'DISK_IO' }] }, /^Repair with b keeps failing.*: DISK_IO/, /and of b\./],

@@ -1,7 +1,7 @@
 // Lists the problems of a node for the status page, each with its remedy. The same facts are in its log, its readiness
 // and its metrics.
 import type { Problem, StorageStatusPage } from '../../api/index.ts';
-import type { ClusterEvent, RepairFailure } from '../../cluster/index.ts';
+import type { ClusterEvent, MemberState, RepairFailure } from '../../cluster/index.ts';
 import { dayMs } from '../../base/index.ts';
 import type { BugTally } from '../../ports/index.ts';
 import type { ReplayReport } from '../../storage/index.ts';
@@ -13,6 +13,8 @@ export interface ProblemSources {
   readonly isReady: boolean;
   readonly nowMs: number;
   readonly bugs: BugTally;
+  /** Undefined unless the node has an entry in a cluster. */
+  readonly memberState?: MemberState | undefined;
   /** Why an active member is not ready. */
   readonly hindrance?: string | undefined;
   readonly repairFailures?: readonly RepairFailure[] | undefined;
@@ -44,7 +46,7 @@ export function problemsOf(sources: ProblemSources): Problem[] {
     ...damage(sources),
     ...internalErrors(sources),
     ...repair(sources),
-    ...(sources.storage ? sizeProblems(sources.storage) : []),
+    ...(sources.storage ? sizeProblems(sources.storage, sources.memberState !== undefined) : []),
     ...memory(sources),
     ...(sources.others ?? []),
     ...access(sources),
@@ -62,9 +64,11 @@ export function eventProblems(events: readonly ClusterEvent[]): Problem[] {
   );
 }
 
-function readiness({ isReady, hindrance, storage, replay }: ProblemSources): Problem[] {
+function readiness({ isReady, memberState, hindrance, storage, replay }: ProblemSources): Problem[] {
   if (isReady) return [];
   const isReplaying = storage?.head.isReplaying ?? replay === undefined;
+  // It is unready on purpose, so that load balancers stop sending to it.
+  if (memberState === 'leaving' && !isReplaying && hindrance === undefined) return [];
   return [
     {
       level: 'error',

@@ -227,6 +227,7 @@ export class NodeReporter {
       isReady,
       nowMs: clock.nowMs(),
       bugs: bugs(),
+      memberState: member?.state,
       hindrance: member?.hindrance,
       repairFailures: member?.repairFailures,
       ...view,

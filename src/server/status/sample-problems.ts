@@ -52,24 +52,28 @@ export function unreadableProblems({ parts: { unreadable }, bucket }: StorageSta
   return problems;
 }
 
-export function sizeProblems({ retention: { sizeExcess } }: StorageStatusPage): Problem[] {
+export function sizeProblems({ retention: { sizeExcess } }: StorageStatusPage, isMember: boolean): Problem[] {
   if (!sizeExcess) return [];
-  const { beforeMs, restEndMs } = sizeExcess;
+  const { beforeMs, restEndMs, isHandingOver } = sizeExcess;
   const samples = `the samples before ${timeText(beforeMs)}`;
   const early = 'less than 1 GiB of the disk is free';
+  if (restEndMs === null) {
+    return [
+      {
+        level: 'warning',
+        what:
+          'The data files exceed the size in --retention while they wait for the bucket. ' +
+          `The node deletes up to ${samples} if ${early}.`,
+        remedy: 'Make the bucket work again, or restart the node with a larger size in --retention.',
+      },
+    ];
+  }
+  const when = isHandingOver ? 'a day after the hand-over between the nodes has ended' : `at ${timeText(restEndMs)}`;
   return [
-    restEndMs === null
-      ? {
-          level: 'warning',
-          what:
-            'The data files exceed the size in --retention while they wait for the bucket. ' +
-            `The node deletes up to ${samples} if ${early}.`,
-          remedy: 'Make the bucket work again, or restart the node with a larger size in --retention.',
-        }
-      : {
-          level: 'warning',
-          what: `The size in --retention will delete ${samples} at ${timeText(restEndMs)}, or earlier if ${early}.`,
-          remedy: 'To keep them, restart the node with a larger size in --retention before then.',
-        },
+    {
+      level: 'warning',
+      what: `The size in --retention will delete ${samples} ${when}, or earlier if ${early}.`,
+      remedy: `To keep them, ${isMember ? 'add a node, or ' : ''}restart the node with a larger size in --retention before then.`,
+    },
   ];
 }

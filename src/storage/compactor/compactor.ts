@@ -8,7 +8,7 @@
 // All other work goes on during a merge. It can take hours, while writes wait for flushes, and the cluster state waits for deletes and
 // retention.
 import { isDeepStrictEqual } from 'node:util';
-import type { PastRetention, SelectorRetention, WantedRetention } from '../../model/index.ts';
+import type { HandOverStep, PastRetention, SelectorRetention, WantedRetention } from '../../model/index.ts';
 import { dayMs, errorMessage, hasCode, reportIfBug, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Served } from '../../base/index.ts';
 import { type Channel, sleep, type Timer } from '../../ports/index.ts';
@@ -55,7 +55,7 @@ import { PieceCommits } from './piece-commits.ts';
 import { ReplacementWork } from './replacement-work.ts';
 import { awaitRoom } from './restore-room.ts';
 import { removeUnfinished, takeSnapshot } from './snapshot.ts';
-import { storeUsage } from './store-usage.ts';
+import { partTotals, storeUsage } from './store-usage.ts';
 import { TakeoverWork } from './takeover-work.ts';
 import { UnflushedWork } from './unflushed-work.ts';
 import { WorkUnderWay } from './work-under-way.ts';
@@ -388,6 +388,13 @@ export class Compactor {
     });
   }
 
+  noteHandOver(step: HandOverStep): Promise<void> {
+    return this.#whileOpen(() => {
+      this.#expiry.noteHandOver(step);
+      this.#tellReach();
+    });
+  }
+
   #applyRetention(): void {
     const edit = this.#expiry.decide(this.#merges.inputs);
     if (!edit) return;
@@ -530,12 +537,10 @@ export class Compactor {
     return {
       diskFreeBytes: disk.freeBytes(),
       isDiskFull: !hasRoom(disk),
-      partsCount: parts.length,
+      ...partTotals(parts),
       partsBytes: sum(diskBytesOf) + this.#unflushed.sizeBytes,
       restingBytes: this.#expiry.resting().reduce((total, part) => total + diskBytesOf(part), 0),
-      partSamplesCount: sum(({ samplesCount }) => samplesCount),
-      minMs: parts.length > 0 ? Math.min(...parts.map(({ minTimeMs }) => minTimeMs)) : undefined,
-      maxMs: parts.length > 0 ? Math.max(...parts.map(({ maxTimeMs }) => maxTimeMs)) : undefined,
+      droppedBytes: Math.round(sum((part) => diskBytesOf(part) * this.#drops.knownShare(part))),
       horizonMs: this.#expiry.horizonMs,
       flushesTotal: this.#flushes.flushesTotal,
       compactionsTotal: this.#merges.mergesTotal,

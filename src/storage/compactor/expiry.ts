@@ -7,8 +7,8 @@
 //
 // The limit by size waits during its day of rest (retention/size-rest.ts), and while parts are due for the bucket. If the disk is short of
 // space, it waits only for moves that succeed.
-import type { PastRetention } from '../../model/index.ts';
-import { errorMessage, gib, hourMs, minuteMs, reportIfBug } from '../../base/index.ts';
+import { type HandOverStep, type PastRetention, spareBytesFor } from '../../model/index.ts';
+import { errorMessage, hourMs, minuteMs, reportIfBug } from '../../base/index.ts';
 import type { Clock, Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import type { RequestedDelete, Retention, SizeExcess, StoreReach } from '../contracts.ts';
@@ -60,8 +60,6 @@ export interface ExpiryOptions {
 const saveIntervalMs = hourMs;
 /** After a shorter run than this, nothing is saved. Expired parts then only rest longer by the same time. */
 const runWorthSavingMs = 10 * minuteMs;
-/** If the disk has less free space than this, and less than all parts take, expired parts are removed without a rest. */
-const spareBytesMax = gib;
 /**
  * After the cluster has extended retention, a member may not know it for a while. Samples written in that time are in parts younger than
  * this, which are therefore not removed.
@@ -113,6 +111,15 @@ export class Expiry {
     this.#sizeRest.renew();
   }
 
+  noteHandOver(step: HandOverStep): void {
+    this.#sizeRest.follow(step);
+  }
+
+  /** The parts exceed the size, whose day of rest is running. */
+  get isAboutToShorten(): boolean {
+    return Boolean(this.#sizeRest.leftMs) && this.sizeLeftBytes < 0;
+  }
+
   /** What the limit by size leaves for further parts. Negative above it; infinite without one. */
   get sizeLeftBytes(): number {
     return (this.#sizeBytes ?? Infinity) - this.#partsBytes;
@@ -145,12 +152,13 @@ export class Expiry {
     const { clock, moves } = this.#options;
     const { sizeLeftBytes } = this;
     if (sizeLeftBytes >= 0) return undefined;
-    const { leftMs = 0 } = this.#sizeRest;
+    const { leftMs = 0, isHandingOver } = this.#sizeRest;
     const isMoving = moves().leaving().length > 0;
     if (isMoving ? !moves().isFailing && this.sizeCutMs <= this.horizonMs : leftMs === 0) return undefined;
     const beforeMs = this.#cutOf(this.#state.parts.values());
     if (beforeMs === undefined) return undefined;
-    return { sizeBytes: -sizeLeftBytes, beforeMs, restEndMs: leftMs > 0 ? clock.nowMs() + leftMs : undefined };
+    const restEndMs = leftMs > 0 ? clock.nowMs() + leftMs : undefined;
+    return { sizeBytes: -sizeLeftBytes, beforeMs, restEndMs, isHandingOver };
   }
 
   #isSizeWaiting(isShort: boolean): boolean {
@@ -297,7 +305,7 @@ export class Expiry {
 
   #input(): RetentionInput {
     const { disk, isReplica } = this.#options;
-    const lackedBytes = Math.min(spareBytesMax, this.#partsBytes) - disk.freeBytes();
+    const lackedBytes = spareBytesFor(this.#partsBytes) - disk.freeBytes();
     return {
       parts: [...this.#state.parts.values()],
       horizonMs: this.horizonMs,

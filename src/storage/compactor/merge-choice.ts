@@ -55,6 +55,8 @@ interface Described {
 const mergeInputBytes = mib;
 /** A merge may use this share of the free space, because the WAL needs room too. */
 const freeShareMax = 0.8;
+/** Before the limit by size deletes samples, a part is rewritten even if that frees only this share of it. */
+const crowdedShareMin = 0.01;
 /** After the bucket has failed a merge, moved parts are left alone for this long. */
 const bucketRestMs = 5 * minuteMs;
 
@@ -140,9 +142,10 @@ export class MergeChoice {
   }
 
   #hidesEnough(part: PartEntry, eager: boolean): boolean {
-    const { drops, deletes, horizons } = this.#options;
+    const { drops, deletes, horizons, expiry } = this.#options;
     if (horizons.isOutlived(part)) return true;
     const share = drops.hiddenShare(part, eager) + deletes.hiddenShare(part);
-    return eager ? share > 0 : share >= changedShareMin;
+    if (eager) return share > 0;
+    return share >= changedShareMin || (share >= crowdedShareMin && expiry.isAboutToShorten);
   }
 }

@@ -38,7 +38,12 @@ export class PartitionDrops {
       known = { seq, samplesCount: dropped.reduce((sum, { count }) => sum + count, 0) };
       this.#hiddenCounts.set(entry.id, known);
     }
-    return (known?.samplesCount ?? 0) / entry.samplesCount;
+    return this.knownShare(entry);
+  }
+
+  /** What `hiddenShare` has found so far. It reads nothing. */
+  knownShare(entry: PartEntry): number {
+    return (this.#hiddenCounts.get(entry.id)?.samplesCount ?? 0) / entry.samplesCount;
   }
 
   /**

@@ -1,7 +1,7 @@
 // Lists what a store has on disk, by the time of the samples, and which deletes are in force. Everything comes from MANIFEST, so no other
 // file is read.
 import { defaultTenant, type Matcher, metricNameLabel, tenantLabel, withoutDefaultTenant } from '../../model/index.ts';
-import type { DeleteInForce, StoreUsage, WindowUsage } from '../contracts.ts';
+import type { CompactorStatus, DeleteInForce, StoreUsage, WindowUsage } from '../contracts.ts';
 import { diskBytesOf, isMoved, type ManifestState, type PartEntry, type Tombstone } from '../manifest/manifest-edit.ts';
 import { isPending, selectorsOf } from '../tombstones.ts';
 
@@ -15,6 +15,17 @@ export function storeUsage({ parts, tombstones }: ManifestState): StoreUsage {
   return {
     windows: usageByWindow(entries),
     deletes: newestFirst.slice(0, deletesMax).map((tombstone) => describeDelete(tombstone, entries)),
+  };
+}
+
+export function partTotals(
+  parts: readonly PartEntry[],
+): Pick<CompactorStatus, 'partsCount' | 'partSamplesCount' | 'minMs' | 'maxMs'> {
+  return {
+    partsCount: parts.length,
+    partSamplesCount: parts.reduce((sum, { samplesCount }) => sum + samplesCount, 0),
+    minMs: parts.length > 0 ? Math.min(...parts.map(({ minTimeMs }) => minTimeMs)) : undefined,
+    maxMs: parts.length > 0 ? Math.max(...parts.map(({ maxTimeMs }) => maxTimeMs)) : undefined,
   };
 }
 

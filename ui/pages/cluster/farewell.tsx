@@ -1,10 +1,11 @@
 // How a node leaves the cluster: decommissioned if it answers, removed if it will not come back. Says what will happen before it does.
 import { useState } from 'preact/hooks';
-import { type ApiFailure, changeByForm } from '../../base/node-api.ts';
+import { type ApiFailure, ask, changeByForm } from '../../base/node-api.ts';
 import { shortNumber } from '../../base/numbers.ts';
+import { useLoaded } from '../../base/loaded.ts';
 import { Dialog } from '../../parts/dialog.tsx';
 import { FailureNotice } from '../../parts/notice.tsx';
-import type { ShownMember } from '../../../src/api/status-pages.ts';
+import type { RoomPage, ShownMember } from '../../../src/api/status-pages.ts';
 import { isMember, webAddress } from './cluster-status.ts';
 
 export interface Farewell {
@@ -58,17 +59,22 @@ interface DecisionProps extends Omit<FarewellProps, 'farewell' | 'members'>, Far
 
 function Decision({ kind, node, member, others, onClose, onDone }: DecisionProps) {
   const [isForced, setForced] = useState(false);
+  const [allowsFullDisk, setAllowsFullDisk] = useState(false);
+  const room = useLoaded(node, async (signal) => (await ask<RoomPage>('admin/cluster/room', { node }, signal)).data);
+  const { warnings = [], fullNodes = [] } = room.value ?? {};
   const [isUnderWay, setUnderWay] = useState(false);
   const [failure, setFailure] = useState<ApiFailure>();
   const staying = others.filter(({ state, presence }) => state === 'active' && presence !== 'away');
   const isTooFew = staying.length < copiesCount;
   const needsForce = isTooFew || others.some(({ presence }) => presence === 'away');
+  const lacksConsent = (needsForce && !isForced) || (fullNodes.length > 0 && !allowsFullDisk);
+  const shownFailure = failure ?? room.error;
   const decide = async (): Promise<void> => {
     setUnderWay(true);
     setFailure(undefined);
     try {
-      if (kind === 'remove') await changeByForm('admin/cluster/remove', { node });
-      else await changeByForm('admin/cluster/decommission', { force: String(isTooFew) });
+      const own = kind === 'remove' ? { node } : { force: String(isTooFew) };
+      await changeByForm(`admin/cluster/${kind}`, { ...own, allow_full_disk: String(allowsFullDisk) });
       onDone();
       onClose();
     } catch (error) {
@@ -79,26 +85,26 @@ function Decision({ kind, node, member, others, onClose, onDone }: DecisionProps
   return (
     <>
       <ul class="cluster-consequences">
-        {consequences(kind, node, member, others).map((text) => (
+        {[...consequences(kind, node, member, others), ...warnings].map((text) => (
           <li key={text}>{text}</li>
         ))}
       </ul>
       {needsForce && (
-        <label class="cluster-force">
-          <input
-            type="checkbox"
-            checked={isForced}
-            onChange={({ currentTarget }) => setForced(currentTarget.checked)}
-          />
+        <Consent isGiven={isForced} onChange={setForced}>
           {isTooFew ? `Continue with ${staying.length} ${staying.length === 1 ? 'node' : 'nodes'}` : 'Continue anyway'}
-        </label>
+        </Consent>
       )}
-      {failure && <FailureNotice failure={failure} />}
+      {fullNodes.length > 0 && (
+        <Consent isGiven={allowsFullDisk} onChange={setAllowsFullDisk}>
+          Continue although a disk would fill
+        </Consent>
+      )}
+      {shownFailure && <FailureNotice failure={shownFailure} />}
       <p class="cluster-decision">
         <button
           type="button"
           class="cluster-danger"
-          disabled={isUnderWay || (needsForce && !isForced)}
+          disabled={isUnderWay || room.isLoading || lacksConsent}
           onClick={decide}
         >
           {kind === 'remove' ? 'Remove permanently' : 'Decommission it'}
@@ -108,6 +114,21 @@ function Decision({ kind, node, member, others, onClose, onDone }: DecisionProps
         </button>
       </p>
     </>
+  );
+}
+
+interface ConsentProps {
+  readonly isGiven: boolean;
+  readonly onChange: (isGiven: boolean) => void;
+  readonly children: string;
+}
+
+function Consent({ isGiven, onChange, children }: ConsentProps) {
+  return (
+    <label class="cluster-force">
+      <input type="checkbox" checked={isGiven} onChange={({ currentTarget }) => onChange(currentTarget.checked)} />
+      {children}
+    </label>
   );
 }
 
@@ -143,7 +164,7 @@ function consequences(
   const size = storedBytes === undefined ? 'all its data' : `all its data, ${shortNumber(storedBytes, 'bytes', 3)}`;
   return [
     `${node} stops storing new samples, and hands over ${size}.`,
-    'No data is lost, and this page shows the progress.',
+    'The other nodes receive all of it, and this page shows the progress.',
     'When its state is "left", stop it and delete its data directory. Until then, "timbala cluster recommission" cancels this.',
     ...(away.length > 0 ? [`It has to wait for ${away.join(' and ')}, which does not respond.`] : []),
     ...fewer,
