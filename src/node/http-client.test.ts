@@ -24,6 +24,19 @@ test('user and password of a URL are sent as a log-in, and appear in no error', 
   });
 });
 
+test('if the status is enough, a body that never ends fails no request', async (t) => {
+  const server = createServer(({ url = '' }, response) => response.writeHead(Number(url.slice(1))).write('begun'));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  t.after(() => server.close().closeAllConnections());
+  const post = async (status: number, timeoutMs: number) => {
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/${status}`;
+    const answer = await new NodeHttpClient().post(url, 'text/plain', '', timeoutMs, { isStatusEnough: true });
+    return [answer.status, answer.body];
+  };
+  assert.deepEqual(await post(200, 3_600_000), [200, '']);
+  assert.deepEqual(await post(400, 2000), [400, 'begun']);
+});
+
 test('an answer has its headers, and the beginning of its body', async (t) => {
   const server = createServer((_, response) => response.writeHead(503, { 'Retry-After': '7' }).end('ä'.repeat(1e6)));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

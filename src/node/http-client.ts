@@ -52,10 +52,18 @@ export class NodeHttpClient implements HttpClient, StreamingClient {
         tls,
         proxy,
       });
+      const status = answer.statusCode ?? 0;
       let text = '';
-      for await (const piece of answer.setEncoding('utf8')) if ((text += piece).length >= bodyLengthMax) break;
+      try {
+        // The body is still read, so that the connection can be used again. The timeout ends one that never ends.
+        if (options.isStatusEnough && status >= 200 && status < 300) answer.on('error', reportIfBug).resume();
+        else for await (const piece of answer.setEncoding('utf8')) if ((text += piece).length >= bodyLengthMax) break;
+      } catch (error) {
+        reportIfBug(error);
+        if (!options.isStatusEnough) throw error;
+      }
       const given = Object.entries(answer.headers).map(([name, value]) => [name, String(value)]);
-      return { status: answer.statusCode ?? 0, headers: Object.fromEntries(given), body: text.slice(0, bodyLengthMax) };
+      return { status, headers: Object.fromEntries(given), body: text.slice(0, bodyLengthMax) };
     } catch (cause) {
       reportIfBug(cause);
       const reason = explainedFailure(cause, url);

@@ -50,6 +50,8 @@ export interface ClientOptions {
   readonly proxy?: ClientProxy | undefined;
   /** Of the answer. By default some dozen kilobytes. */
   readonly bodyLengthMax?: number;
+  /** True: a success resolves at once, without its body. Any other answer resolves with as much of its body as arrives in time. */
+  readonly isStatusEnough?: boolean;
 }
 
 /** Only SRV records have a port. */
