@@ -144,5 +144,7 @@ export const gateFiles = [
   'test/rules/replace.long.test.ts',
   'test/rules/sync.long.test.ts',
   'test/forward/node.long.test.ts',
+  'test/forward/receivers.long.test.ts',
+  'test/forward/refusals.long.test.ts',
   'test/scrape/double-scrapes.long.test.ts',
 ];

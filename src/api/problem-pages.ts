@@ -6,9 +6,28 @@ export interface ListedProblem extends Problem {
   readonly nodes: readonly string[];
 }
 
+/** An entry of `timbala.forward` on one node. */
+export interface ForwardingEntry {
+  readonly name: string;
+  /** `waiting`: the receiver has not accepted a sample yet. */
+  readonly state: 'working' | 'waiting' | 'behind' | 'failing';
+  readonly delayMs: number;
+  readonly acceptedAgoMs: number | null;
+  /** Samples since the start of the node. */
+  readonly sentCount: number;
+  readonly rejectedCount: number;
+}
+
+export interface ListedForwarding extends ForwardingEntry {
+  /** Empty on a single node. */
+  readonly node: string;
+}
+
 export interface ProblemsPage {
   /** The most severe first. */
   readonly problems: readonly ListedProblem[];
   /** Members of an earlier release, which can't tell their problems. */
   readonly earlierNodes: readonly string[];
+  /** Missing if no member forwards, and for users of a tenant. */
+  readonly forwarding?: readonly ListedForwarding[];
 }

@@ -9,29 +9,34 @@ export interface ForwardCommand {
   readonly name: string;
   readonly selectors: readonly string[];
   readonly range: Partial<ExportRange>;
+  /** True: nothing is sent, and the gaps in the range are no longer listed. */
+  readonly isDismissal: boolean;
   readonly configFile: string;
   readonly httpAddress: string;
 }
 
 export const parseForwardCommand = parserOf<ForwardCommand>({
-  usage: 'timbala forward NAME SELECTOR… --config-file=FILE [--start=TIME] [--end=TIME] [--http-addr=HOST:PORT]',
+  usage:
+    'timbala forward NAME SELECTOR… --config-file=FILE [--start=TIME] [--end=TIME] [--dismiss] [--http-addr=HOST:PORT]',
   about:
     'Sends stored samples to the remote_write entry with this name, to copy history or to fill a gap.\n' +
     'The receiver must accept out-of-order samples of that age. See docs/operating/forwarding.md.',
   options: {
     'config-file': ['FILE', 'has the entry, and names it in timbala.forward'],
     ...rangeOptions,
+    dismiss: ['', 'send nothing, and take the range out of the gaps on the Status page; needs no selector'],
     'http-addr': httpAddressOption,
   },
   parse(options) {
     const [[name, ...selectors], configFile] = [options.words, options.one('config-file')];
     const [startMs, endMs] = [timeOption(options, 'start'), timeOption(options, 'end')];
     if (!name) throw options.refuse('NAME is missing');
-    if (selectors.length === 0)
+    const isDismissal = options.has('dismiss');
+    if (selectors.length === 0 && !isDismissal)
       throw options.refuse(`a selector such as '{job="node"}' is required, because storage also has pushed samples`);
     if (!configFile) throw options.refuse('--config-file is missing');
     if ((endMs ?? Infinity) < (startMs ?? -Infinity)) throw options.refuse('--end is before --start');
     const range = { ...(startMs !== undefined && { startMs }), ...(endMs !== undefined && { endMs }) };
-    return { kind: 'forward', name, selectors, range, configFile, httpAddress: options.httpAddress };
+    return { kind: 'forward', name, selectors, range, isDismissal, configFile, httpAddress: options.httpAddress };
   },
 });

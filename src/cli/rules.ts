@@ -111,8 +111,12 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
   for (const note of notes) ports.print(`${note}\n`);
   for (const warning of [...warnings, ...scraping.idle, ...forward.idle, ...(isScraping ? forward.ignored : [])])
     ports.tell(`A setting has no effect: ${warning}.\n`);
-  for (const { name, tenant } of forward.entries) {
+  for (const { name, tenant, queue_config } of forward.entries) {
     ports.print(`Scraped and recorded samples of the tenant ${tenant} are forwarded to ${name}.\n`);
+    if (!queue_config.retry_on_http_429)
+      ports.tell(
+        `With retry_on_http_429: false, samples are dropped whenever ${name} limits their rate. Remove that line to retry them.\n`,
+      );
     const { drop, tenants } = parseLimits(settings.limits ?? '', path);
     if (drop.length > 0 || tenants.get(tenant)?.drop.length)
       ports.tell(

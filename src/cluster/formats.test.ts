@@ -27,6 +27,7 @@ const allFormats = {
   changes: 1,
   agreement: 1,
   room: 1,
+  gaps: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

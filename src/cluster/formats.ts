@@ -27,6 +27,7 @@ export type Formats = ReadonlyMap<string, number>;
  * member's problems; `scraped`: writes that say that a member has scraped their samples; `generated`: rules of the Prometheus Operator.
  * `changes`: marks that are told as their difference to those that the asking node knows; `agreement`: digests of selected samples.
  * `room`: the question for a member's room, before another one leaves.
+ * `gaps`: the request to stop listing gaps of forwarding.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -50,6 +51,7 @@ const additions: readonly (readonly string[])[] = [
   ['changes'],
   ['agreement'],
   ['room'],
+  ['gaps'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

@@ -1,23 +1,30 @@
 // Takes one entry through the queue, round by round. Its position advances only when the receiver has answered for a whole round, or
 // together with a gap. A round stays within one segment, so the queue drops all of it or nothing.
 import { isDeepStrictEqual } from 'node:util';
-import { errorText, hourMs, mib, minuteMs, present, reportIfBug, secondMs } from '../base/index.ts';
+import { errorText, hourMs, kib, mib, minuteMs, present, reportIfBug, secondMs } from '../base/index.ts';
 import type { Labels } from '../model/index.ts';
 import { type Hashes, type Log, sleep } from '../ports/index.ts';
 import { relabelingOf } from '../relabel/index.ts';
 import type { ClientPorts } from '../targets/client/index.ts';
 import { unpackRequest } from '../wire/index.ts';
-import { type GapReason, queuedBetween, type SampleTimes } from './gaps.ts';
+import { type ReceiverFailure, WriteEndpoint } from './endpoint.ts';
+import { type ForwardGap, type GapExtent, type GapReason, queuedBetween } from './gaps.ts';
+import { MetadataSender } from './metadata-sender.ts';
 import type { BatchQueue } from './queue/batch-queue.ts';
 import type { EntryCursor } from './queue/saved-state.ts';
-import { type ReceiverFailure, RemoteReceiver } from './receiver.ts';
+import { RemoteReceiver, type RetriedFailure } from './receiver.ts';
 import { newSampleCounts, type SampleCounts, SendRound } from './round.ts';
 import { OutgoingCache } from './series-cache.ts';
 import type { ForwardEntry } from './settings/index.ts';
 
-const roundBytesMax = 8 * mib;
+/** A round may take this for each sample of `max_samples_per_send`, so it grows with that setting. */
+const roundBytesPerSample = 4 * kib;
+const roundBytesMin = 8 * mib;
 /** Of an entry's memory. The rest is for its cache. */
 const roundShareMax = 0.25;
+const metadataShare = 0.1;
+/** How far probes look beyond a round. Each target has had a scrape by then, and no receiver's head moves far ahead of the round. */
+const probedAhead = { durationMs: 5 * minuteMs, packedBytes: 4 * mib };
 /** A short failure, as during a restart of the receiver, needs no operator. */
 const quietMs = 10 * secondMs;
 
@@ -26,7 +33,7 @@ export interface SenderContext {
   readonly queue: BatchQueue;
   /** Saves the cursors. Never throws. */
   save(): void;
-  noteGap(entry: string, reason: GapReason, times: SampleTimes): void;
+  noteGap(gap: Omit<ForwardGap, 'notedMs'>): void;
 }
 
 export interface EntryTerms {
@@ -40,17 +47,28 @@ export interface EntryReport extends Readonly<Pick<EntryCursor, 'name' | 'tenant
   readonly retriesCount: number;
   /** For how long the oldest unsent batch has waited. */
   readonly delayMs: number;
-  /** Only while it lasts. */
-  readonly failure: ReceiverFailure | undefined;
+  /** What has kept the last round from being larger or faster. */
+  readonly bottleneck: 'retries' | 'memory' | 'request-size';
+  /** How long ago the receiver has accepted a sample. Undefined if it has accepted none with the present settings. */
+  readonly acceptedAgoMs: number | undefined;
+  /** Only while they last. */
+  readonly failure: RetriedFailure | undefined;
+  readonly metadataFailure: ReceiverFailure | undefined;
   /** The latest. */
   readonly rejection: ReceiverFailure | undefined;
 }
 
-/** It is replaced whenever a round is given up, because the cache takes the samples of that round for sent. */
-interface SendAttempt extends EntryTerms {
-  readonly cache: OutgoingCache;
+/** What is known about the receiver holds until the terms change. */
+interface Destination extends EntryTerms {
   readonly receiver: RemoteReceiver;
+  readonly metadata: MetadataSender;
+}
+
+/** It is replaced whenever a round is given up, because the cache takes the samples of that round for sent. */
+interface SendAttempt extends Destination {
+  readonly cache: OutgoingCache;
   readonly round: SendRound;
+  readonly isShortOfMemory: boolean;
   readonly stop: AbortController;
 }
 
@@ -59,10 +77,11 @@ export class EntrySender {
   readonly #context: SenderContext;
   readonly #counts = newSampleCounts();
   #retriesCount = 0;
-  #failure: (ReceiverFailure & { readonly sinceMs: number; readonly isLasting: boolean }) | undefined;
+  #bottleneck: EntryReport['bottleneck'] = 'request-size';
+  #failure: (RetriedFailure & { readonly sinceMs: number; readonly isLasting: boolean }) | undefined;
   #rejection: ReceiverFailure | undefined;
   /** Undefined while the entry is not in the configuration. */
-  #terms: EntryTerms | undefined;
+  #destination: Destination | undefined;
   #attempt: SendAttempt | undefined;
   #sending: Promise<void> | undefined;
 
@@ -74,9 +93,24 @@ export class EntrySender {
   /** New terms apply to the backlog too. */
   follow(terms: EntryTerms | undefined): void {
     const plain = (each: EntryTerms | undefined) => [each?.entry, each?.externalLabels.pairs, each?.memoryBytes];
-    if (isDeepStrictEqual(plain(terms), plain(this.#terms))) return;
-    this.#terms = terms;
+    if (isDeepStrictEqual(plain(terms), plain(this.#destination))) return;
+    this.#destination = terms && this.#destinationOf(terms);
     this.#giveUpRound();
+  }
+
+  #destinationOf(terms: EntryTerms): Destination {
+    const [{ entry, memoryBytes }, { ports }] = [terms, this.#context];
+    const endpoint = new WriteEndpoint(entry, ports);
+    const receiver = new RemoteReceiver(entry, endpoint, ports.clock, {
+      counts: this.#counts,
+      onFailure: (failure) => this.#noteFailure(failure),
+      onRejected: (failure, extent) => {
+        this.#rejection = failure;
+        this.noteGap('rejected', extent);
+      },
+    });
+    const metadata = new MetadataSender(entry, endpoint, ports.clock, metadataShare * memoryBytes);
+    return { ...terms, receiver, metadata };
   }
 
   #giveUpRound(): void {
@@ -84,13 +118,13 @@ export class EntrySender {
     this.#attempt = undefined;
   }
 
-  noteGap(reason: GapReason, times: SampleTimes): void {
-    this.#context.noteGap(this.cursor.name, reason, times);
+  noteGap(reason: GapReason, extent: GapExtent): void {
+    this.#context.noteGap({ entry: this.cursor.name, reason, ...extent });
   }
 
   /** To be called when the queue may have dropped segments. The gap then shows at once, and not only when the receiver is back. */
   skipDropped(): void {
-    if (this.cursor.position < this.#context.queue.start) this.#skipSegment('full');
+    if (this.#context.queue.hasDropped(this.cursor.position)) this.#skipSegment('full');
   }
 
   #skipSegment(reason: GapReason): void {
@@ -108,7 +142,7 @@ export class EntrySender {
   }
 
   get #isBehind(): boolean {
-    return this.#terms !== undefined && this.cursor.position < this.#context.queue.end;
+    return this.#destination !== undefined && this.cursor.position < this.#context.queue.end;
   }
 
   /** Nothing is awaited between its last look at the queue and its end, or a batch that arrived in between would have to wait. */
@@ -122,37 +156,38 @@ export class EntrySender {
     } catch (error) {
       reportIfBug(error);
       this.#giveUpRound();
-      this.#noteFailure({ reason: errorText(error), response: '' });
+      this.#noteFailure({ reason: errorText(error), response: '', blame: 'setup', areOthersAccepted: false });
     }
     this.#sending = undefined;
   }
 
-  #newAttempt(terms: EntryTerms): SendAttempt {
-    const [{ entry, externalLabels, memoryBytes }, { ports }] = [terms, this.#context];
-    const roundBytes = Math.min(roundBytesMax, roundShareMax * memoryBytes);
-    const relabeling = relabelingOf(entry.write_relabel_configs, ports.hashes);
+  #newAttempt(destination: Destination): SendAttempt {
+    const { entry, externalLabels, memoryBytes, metadata } = destination;
+    const wantedBytes = Math.max(roundBytesMin, roundBytesPerSample * entry.queue_config.max_samples_per_send);
+    const roundBytes = Math.min(wantedBytes, roundShareMax * memoryBytes);
+    const relabeling = relabelingOf(entry.write_relabel_configs, this.#context.ports.hashes);
     const cache = new OutgoingCache(externalLabels, relabeling, memoryBytes - roundBytes);
-    const round = new SendRound(entry, cache, this.#counts, roundBytes);
-    const receiver = new RemoteReceiver(entry, round, ports, {
-      counts: this.#counts,
-      onFailure: (failure) => this.#noteFailure(failure),
-      onRejected: (failure, times) => {
-        this.#rejection = failure;
-        this.noteGap('rejected', times);
-      },
-    });
-    return { ...terms, cache, receiver, round, stop: new AbortController() };
+    const round = new SendRound(entry, cache, this.#counts, roundBytes, metadata.add);
+    // Then even twice `max_samples_per_send` would not fit.
+    const isShortOfMemory = 2 * roundBytes > roundShareMax * memoryBytes;
+    return { ...destination, cache, round, isShortOfMemory, stop: new AbortController() };
   }
 
   async #sendRound(): Promise<void> {
-    const attempt = (this.#attempt ??= this.#newAttempt(present(this.#terms, 'the terms of an entry')));
-    const [{ cursor }, { entry, receiver, stop }] = [this, attempt];
+    this.skipDropped();
+    if (!this.#isBehind) return;
+    const attempt = (this.#attempt ??= this.#newAttempt(present(this.#destination, 'the terms of an entry')));
+    const [{ cursor }, { entry, receiver, metadata, round, stop }] = [this, attempt];
     const start = cursor.position;
     const { end, lastMs } = this.#fill(attempt);
     if (end === start) return this.#skipSegment('damaged');
     cursor.roundEnd = Math.max(cursor.roundEnd, end);
     this.#context.save();
-    if (!(await receiver.send(stop.signal)) || cursor.position !== start) return;
+    const isSent = await receiver.send(round, stop.signal, () => this.#batchesFrom(end, lastMs, entry.tenant));
+    if (!isSent || cursor.position !== start) return;
+    void metadata.sendIfDue(stop.signal);
+    if (this.#failure) this.#bottleneck = 'retries';
+    else this.#bottleneck = attempt.isShortOfMemory && round.hasAllBytes ? 'memory' : 'request-size';
     Object.assign(cursor, { position: end, reachedMs: lastMs });
     this.#context.save();
     if (this.#failure?.isLasting) this.#context.ports.log.info('forwarding-resumed', { entry: entry.name });
@@ -179,7 +214,16 @@ export class EntrySender {
     return { end, lastMs };
   }
 
-  #noteFailure(failure: ReceiverFailure): void {
+  *#batchesFrom(start: number, startMs: number, tenant: string): Generator<Uint8Array> {
+    const { queue } = this.#context;
+    const endMax = start + probedAhead.packedBytes;
+    for (let position = start, read; position < endMax && (read = queue.read(position)); position = read.next) {
+      if (read.batch.queuedMs > startMs + probedAhead.durationMs) return;
+      if (read.batch.tenant === tenant) yield unpackRequest(read.batch.packed);
+    }
+  }
+
+  #noteFailure(failure: RetriedFailure): void {
     const { clock, log } = this.#context.ports;
     const { sinceMs = clock.monotonicMs(), isLasting: wasLasting } = this.#failure ?? {};
     const isLasting = clock.monotonicMs() - sinceMs >= quietMs;
@@ -190,6 +234,7 @@ export class EntrySender {
 
   report(): EntryReport {
     const [{ queue, ports }, { name, tenant, removedMs, position, reachedMs }] = [this.#context, this.cursor];
+    const acceptedAgoMs = ports.clock.monotonicMs() - (this.#destination?.receiver.acceptedMs ?? -Infinity);
     return {
       name,
       tenant,
@@ -197,7 +242,10 @@ export class EntrySender {
       counts: this.#counts,
       retriesCount: this.#retriesCount,
       delayMs: position < queue.end ? Math.max(0, ports.clock.nowMs() - reachedMs) : 0,
+      bottleneck: this.#bottleneck,
+      acceptedAgoMs: acceptedAgoMs < Infinity ? acceptedAgoMs : undefined,
       failure: this.#failure,
+      metadataFailure: this.#destination?.metadata.failure,
       rejection: this.#rejection,
     };
   }

@@ -4,7 +4,7 @@ import { errorMessage, hourMs, minuteMs, reportIfBug, secondMs } from '../base/i
 import type { Labels } from '../model/index.ts';
 import { type Disk, onNextTick, type Timer, waitAtMost } from '../ports/index.ts';
 import { type EntryReport, EntrySender, type SenderContext } from './entry-sender.ts';
-import { type ForwardGap, GapList, queuedBetween } from './gaps.ts';
+import { type ForwardGap, type GapExtent, GapList, queuedBetween } from './gaps.ts';
 import { BatchQueue } from './queue/batch-queue.ts';
 import { queueDirectory } from './queue/files.ts';
 import type { QueuedBatch } from './queue/records.ts';
@@ -58,9 +58,10 @@ export class Forwarder {
       ports,
       queue: this.#queue,
       save: () => this.#save(false),
-      noteGap: (entry, reason, times) => {
-        const gap = { entry, reason, ...times };
-        if (this.#gaps.add({ ...gap, notedMs: clock.nowMs() })) log.warn('forwarding-gap', gap);
+      noteGap: (gap) => {
+        const { entry, reason, fromMs, toMs } = gap;
+        if (this.#gaps.add({ ...gap, notedMs: clock.nowMs() }))
+          log.warn('forwarding-gap', { entry, reason, fromMs, toMs });
       },
     };
     for (const cursor of cursors) this.#senders.set(cursor.name, new EntrySender(cursor, this.#context));
@@ -70,6 +71,7 @@ export class Forwarder {
   /** A new entry begins with the batches that follow. */
   follow(entries: readonly ForwardEntry[], externalLabels: Labels): void {
     const { clock, log, memoryBytes } = this.#ports;
+    const added = entries.filter(({ name }) => !this.#senders.has(name));
     for (const entry of entries) {
       const sender = this.#senders.get(entry.name) ?? this.#add(entry);
       Object.assign(sender.cursor, { tenant: entry.tenant, removedMs: undefined });
@@ -82,7 +84,19 @@ export class Forwarder {
       sender.cursor.removedMs = clock.nowMs();
       sender.follow(undefined);
     }
+    for (const entry of added) for (const sender of this.#senders.values()) void this.#noteReplaced(sender, entry);
     this.#tick();
+  }
+
+  /** An entry that appears while one of its tenant is removed has probably got a new name. It does not get the backlog of the old one. */
+  async #noteReplaced(former: EntrySender, { name, tenant }: ForwardEntry): Promise<void> {
+    const [{ cursor }, { end }, nowMs] = [former, this.#queue, this.#ports.clock.nowMs()];
+    if (cursor.removedMs === undefined || cursor.tenant !== tenant) return;
+    // Its last round may still be accepted.
+    await former.send();
+    if (cursor.position >= end) return;
+    const times = queuedBetween(cursor.reachedMs, nowMs);
+    this.#context.noteGap({ entry: name, reason: 'damaged', formerEntry: cursor.name, ...times });
   }
 
   #add({ name, tenant }: ForwardEntry): EntrySender {
@@ -98,15 +112,21 @@ export class Forwarder {
   }
 
   append(batches: readonly QueuedBatch[]): void {
-    const [first, last] = [batches[0], batches.at(-1)];
-    if (!first || !last || this.#senders.size === 0) return;
-    if (!this.#queue.append(batches)) this.noteLost('full', first.queuedMs, last.queuedMs);
+    if (batches.length === 0 || this.#senders.size === 0) return;
+    this.#queue.append(batches);
     this.#send();
   }
 
   /** The batches of this time have not reached the queue. */
-  noteLost(reason: 'crash' | 'full' | 'memory', firstMs: number, lastMs: number): void {
+  noteLost(reason: 'crash' | 'memory', firstMs: number, lastMs: number): void {
     for (const sender of this.#senders.values()) sender.noteGap(reason, queuedBetween(firstMs, lastMs));
+  }
+
+  /** These samples were sent again, or an operator has given them up. Returns how many gaps that has changed. */
+  closeGaps(entry: string, extent: GapExtent): number {
+    const count = this.#gaps.close(entry, extent);
+    if (count > 0) this.#save(true);
+    return count;
   }
 
   #send(): void {

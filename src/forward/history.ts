@@ -1,19 +1,16 @@
 // Sends stored samples to the receiver of an entry, for `timbala forward`. They take the way of queued ones, but have no limit on age.
-import { mib, minuteMs, TimbalaError, utf8Text } from '../base/index.ts';
-import { isRuleState } from '../documents/index.ts';
-import { Labels, SampleBuffer, staleMarkerHigh, staleMarkerLow } from '../model/index.ts';
-import type { Hashes } from '../ports/index.ts';
+import { mib, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
+import { type Labels, SampleBuffer, staleMarkerHigh, staleMarkerLow } from '../model/index.ts';
+import type { Clock, Hashes } from '../ports/index.ts';
 import { relabelingOf } from '../relabel/index.ts';
 import type { ClientPorts } from '../targets/client/index.ts';
-import { encodeHistogramMessage, encodeLabelFields, type StreamedSeries, WriteRequestBuilder } from '../wire/index.ts';
-import {
-  chunkEncoding,
-  decodeHistogramChunk,
-  FloatChunkDecoder,
-  type PrometheusChunk,
-} from '../wire/prometheus-chunks/index.ts';
+import { encodeHistogramMessage, WriteRequestBuilder } from '../wire/index.ts';
+import { chunkEncoding, decodeHistogramChunk, FloatChunkDecoder } from '../wire/prometheus-chunks/index.ts';
+import { blamesAge } from './decision.ts';
+import { type ReceiverFailure, receiverText, WriteEndpoint } from './endpoint.ts';
 import type { SampleTimes } from './gaps.ts';
-import { type ReceiverFailure, RemoteReceiver } from './receiver.ts';
+import type { HeldSeries } from './held-series.ts';
+import { RemoteReceiver } from './receiver.ts';
 import { newSampleCounts, SendRound } from './round.ts';
 import { OutgoingCache } from './series-cache.ts';
 import type { ForwardEntry } from './settings/index.ts';
@@ -22,32 +19,19 @@ const roundBytes = 16 * mib;
 /** For a receiver that has accepted samples before. An earlier failure is most likely a mistake in the entry. */
 const patienceMs = 5 * minuteMs;
 const firstPatienceMs = minuteMs / 6;
+/** So long it looks for a later part of the range, if the receiver has rejected everything so far. */
+const rejectedMsMax = 30 * secondMs;
 const anyTime = { fromMs: -Infinity, toMs: Infinity };
 const staleMarker = new Float64Array(Uint32Array.of(staleMarkerLow, staleMarkerHigh).buffer);
-
-export interface HeldSeries {
-  readonly labelFields: Uint8Array;
-  readonly chunks: readonly PrometheusChunk[];
-}
-
-/** Reads a whole answer before anything is sent, because a node does not wait for a slow reader. */
-export async function holdSeries(answer: AsyncIterable<StreamedSeries>): Promise<HeldSeries[]> {
-  const held: HeldSeries[] = [];
-  for await (const { labels, chunks } of answer) {
-    if (isRuleState(new Labels(labels.flat().map(utf8Text)).metricName)) continue;
-    const copies = chunks.map((chunk) => ({ ...chunk, data: Buffer.from(chunk.data) }));
-    held.push({ labelFields: Buffer.from(encodeLabelFields(labels)), chunks: copies });
-  }
-  return held;
-}
-
-export const receiverText = ({ reason, response }: ReceiverFailure): string =>
-  response ? `${reason} (${JSON.stringify(response)})` : reason;
 
 export class HistorySender {
   readonly counts = newSampleCounts();
   /** The first. */
   rejection: ReceiverFailure | undefined;
+  /** Whether samples were not tried, because the receiver had just rejected others of their time as too old. */
+  hasSkipped = false;
+  readonly #name: string;
+  readonly #clock: Clock;
   readonly #round: SendRound;
   readonly #cache: OutgoingCache;
   readonly #receiver: RemoteReceiver;
@@ -56,34 +40,55 @@ export class HistorySender {
   readonly #floats = new SampleBuffer();
   readonly #decoder = new FloatChunkDecoder();
   #failingSinceMs: number | undefined;
+  #rejectedSinceMs: number | undefined;
+  #isTooOld = false;
 
   constructor(entry: ForwardEntry, externalLabels: Labels, ports: ClientPorts & { readonly hashes: Hashes }) {
     const { clock, hashes, memoryBytes } = ports;
-    const ageless = { ...entry, queue_config: { ...entry.queue_config, sample_age_limit: 0 } };
+    // What these two settings have dropped from the queue is just what the command is run for.
+    const patient = { ...entry, queue_config: { ...entry.queue_config, sample_age_limit: 0, retry_on_http_429: true } };
+    this.#name = entry.name;
+    this.#clock = clock;
     this.#cache = new OutgoingCache(externalLabels, relabelingOf(entry.write_relabel_configs, hashes), memoryBytes);
     this.#round = new SendRound(entry, this.#cache, this.counts, roundBytes);
-    this.#receiver = new RemoteReceiver(ageless, this.#round, ports, {
+    this.#receiver = new RemoteReceiver(patient, new WriteEndpoint(entry, ports), clock, {
       counts: this.counts,
-      onRejected: (failure) => void (this.rejection ??= failure),
+      onRejected: (failure) => {
+        this.rejection ??= failure;
+        this.#rejectedSinceMs ??= clock.monotonicMs();
+        this.#isTooOld = blamesAge(failure.response);
+      },
       onFailure: (failure) => {
         const failingMs = clock.monotonicMs() - (this.#failingSinceMs ??= clock.monotonicMs());
-        if (failingMs >= (this.counts.sent > 0 ? patienceMs : firstPatienceMs))
+        if (failingMs >= (this.#receiver.acceptedMs > -Infinity ? patienceMs : firstPatienceMs))
           this.#stop.abort(new TimbalaError('FORWARD_INCOMPLETE', `${entry.name}: ${receiverText(failure)}`));
       },
     });
   }
 
-  /** Sends the samples within these times. Throws FORWARD_INCOMPLETE if the receiver stays away. */
+  /** Sends the samples within these times. Throws FORWARD_INCOMPLETE if the receiver stays away, or rejects everything. */
   async send(all: readonly HeldSeries[], times: SampleTimes): Promise<void> {
     const round = this.#round;
     this.#cache.sweep(times.fromMs);
     for (let next = 0; next < all.length;) {
       round.clear();
-      // Each series is a batch, so one that the receiver rejects costs no other a sample.
       for (let series; !round.isFull && (series = all[next]); next++) round.add(this.#batchOf(series, times), anyTime);
-      if (!(await this.#receiver.send(this.#stop.signal))) this.#stop.signal.throwIfAborted();
+      if (!(await this.#receiver.send(round, this.#stop.signal))) this.#stop.signal.throwIfAborted();
       this.#failingSinceMs = undefined;
+      this.#demandHope();
+      // Only the beginning of the range may be too old, so each later time gets a round too, but no more than that.
+      if (this.#isTooOld && this.counts.sent === 0 && round.points.length > 0) {
+        this.hasSkipped ||= next < all.length;
+        return;
+      }
     }
+  }
+
+  #demandHope(): void {
+    const rejectedMs = this.#clock.monotonicMs() - (this.#rejectedSinceMs ?? Infinity);
+    if (!this.rejection || this.counts.sent > 0 || rejectedMs < rejectedMsMax) return;
+    const what = `${this.#name} rejects all samples: ${receiverText(this.rejection)}. It must accept samples of this age`;
+    throw new TimbalaError('FORWARD_INCOMPLETE', what);
   }
 
   #batchOf({ labelFields, chunks }: HeldSeries, { fromMs, toMs }: SampleTimes): Uint8Array {

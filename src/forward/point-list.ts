@@ -6,7 +6,7 @@ import type { OutgoingSeries } from './series-cache.ts';
 
 export type Points = readonly number[];
 
-const offsets = { timeMs: 0, start: 8, end: 12, shardKey: 16, batch: 20, isSample: 24 };
+const offsets = { timeMs: 0, start: 8, end: 12, shardKey: 16, target: 20, isSample: 24 };
 const factsBytes = 25;
 
 export class PointList {
@@ -23,26 +23,24 @@ export class PointList {
     this.#fields.length = this.#facts.length = 0;
   }
 
-  /** Copies the current point of the reader. Metadata has no series. */
-  add(reader: PointReader, series: OutgoingSeries | undefined, batch: number): number {
+  /** Copies the current point of the reader. */
+  add(reader: PointReader, series: OutgoingSeries): number {
     const fields = this.#fields;
     const point = this.#facts.extend(factsBytes);
     const facts = this.#facts.view;
     facts.setInt32(point + offsets.start, fields.length, true);
-    if (series) {
-      const { start, end } = series;
-      fields.appendByte(tags.series);
-      let length = end - start + reader.end - reader.start;
-      for (; length >= 128; length >>>= 7) fields.appendByte(length | 128);
-      fields.appendByte(length);
-      fields.append(series.records.view, start, end);
-      facts.setInt32(point + offsets.shardKey, series.shardKey, true);
-    }
+    const { start, end } = series;
+    fields.appendByte(tags.series);
+    let length = end - start + reader.end - reader.start;
+    for (; length >= 128; length >>>= 7) fields.appendByte(length | 128);
+    fields.appendByte(length);
+    fields.append(series.records.view, start, end);
     fields.append(reader.view, reader.start, reader.end);
     facts.setInt32(point + offsets.end, fields.length, true);
     facts.setFloat64(point + offsets.timeMs, reader.timeMs, true);
-    facts.setInt32(point + offsets.batch, batch, true);
-    facts.setUint8(point + offsets.isSample, series && reader.kind !== 'exemplar' ? 1 : 0);
+    facts.setInt32(point + offsets.shardKey, series.shardKey, true);
+    facts.setInt32(point + offsets.target, series.target, true);
+    facts.setUint8(point + offsets.isSample, reader.kind === 'exemplar' ? 0 : 1);
     return point;
   }
 
@@ -58,11 +56,16 @@ export class PointList {
     return this.#integer(point + offsets.shardKey);
   }
 
-  batchOf(point: number): number {
-    return this.#integer(point + offsets.batch);
+  targetOf(point: number): number {
+    return this.#integer(point + offsets.target);
   }
 
-  /** Without exemplars and metadata. */
+  /** Each once. */
+  targetsOf(points: Points): number[] {
+    return [...new Set(points.map((point) => this.targetOf(point)))];
+  }
+
+  /** Without exemplars. */
   samplesAmong(points: Points): Points {
     const { view } = this.#facts;
     return points.filter((point) => view.getUint8(point + offsets.isSample) === 1);

@@ -3,7 +3,7 @@
 //
 // Prometheus rejects a whole request for one sample that is out of order or out of its range. So such samples are left out here.
 import { discard, discardIfLarge } from '../base/index.ts';
-import { type SampleTimes, spanning } from './gaps.ts';
+import { type GapExtent, type SampleTimes, spanning } from './gaps.ts';
 import { PointList, type Points } from './point-list.ts';
 import { PointReader } from './point-reader.ts';
 import type { OutgoingCache } from './series-cache.ts';
@@ -14,6 +14,8 @@ const shardsMax = 16;
 const shardFill = 0.95;
 /** Two series with the same slot go to the same shard. That costs only some compression. */
 const slotsPerPoint = 8;
+/** The probes that a round offers of its own samples, before it looks at later targets. */
+const ownProbesMax = 7;
 
 /** Samples by their outcome, which docs/operating/metrics.md explains. */
 export const newSampleCounts = () => ({
@@ -34,30 +36,56 @@ export class SendRound {
   readonly #cache: OutgoingCache;
   readonly #counts: SampleCounts;
   readonly #bytesMax: number;
+  readonly #onMetadata: ((field: Uint8Array) => void) | undefined;
   #points: number[] = [];
-  #metadata: number[] = [];
-  /** Of all batches so far, so it also tells them apart. */
   #readBytes = 0;
 
-  constructor(entry: ForwardEntry, cache: OutgoingCache, counts: SampleCounts, bytesMax: number) {
+  /** `onMetadata` gets fields of a WriteRequest, which are valid only during the call. */
+  constructor(
+    entry: ForwardEntry,
+    cache: OutgoingCache,
+    counts: SampleCounts,
+    bytesMax: number,
+    onMetadata?: (field: Uint8Array) => void,
+  ) {
     this.#entry = entry;
     this.#cache = cache;
     this.#counts = counts;
     this.#bytesMax = bytesMax;
+    this.#onMetadata = onMetadata;
+  }
+
+  /** In the order of the queue. */
+  get points(): Points {
+    return this.#points;
+  }
+
+  /** When and of which targets these samples are. Undefined if there are none. */
+  extentOf(samples: Points): GapExtent | undefined {
+    let times: SampleTimes | undefined;
+    for (const point of samples) {
+      const timeMs = this.list.timeMsOf(point);
+      times = spanning(times, { fromMs: timeMs, toMs: timeMs });
+    }
+    return times && { ...times, selectors: this.#cache.selectorsOf(this.list.targetsOf(samples)) };
   }
 
   /** Begins the next round. */
   clear(): void {
     this.list.clear();
-    [this.#points, this.#metadata, this.#readBytes] = [[], [], 0];
+    [this.#points, this.#readBytes] = [[], 0];
   }
 
-  get #requestsCount(): number {
-    return Math.ceil(this.#points.length / shardFill / this.#entry.queue_config.max_samples_per_send);
+  #requestsCountOf(points: Points): number {
+    return Math.ceil(points.length / shardFill / this.#entry.queue_config.max_samples_per_send);
+  }
+
+  get hasAllBytes(): boolean {
+    return Math.max(this.#readBytes, this.list.sizeBytes) >= this.#bytesMax;
   }
 
   get isFull(): boolean {
-    return Math.max(this.#readBytes, this.list.sizeBytes) >= this.#bytesMax || this.#requestsCount > shardsMax;
+    return this.hasAllBytes || this.#requestsCountOf(this.#points) > shardsMax;
   }
 
   /** Takes over a WriteRequest. Returns the times of the values that were left out because they are out of order or of `bounds`. */
@@ -67,7 +95,7 @@ export class SendRound {
     for (const point = new PointReader(batch); point.next();) {
       const { kind, timeMs } = point;
       if (kind === 'metadata') {
-        if (this.#entry.metadata_config.send) this.#metadata.push(this.list.add(point, undefined, this.#readBytes));
+        this.#onMetadata?.(batch.subarray(point.start, point.end));
       } else if (kind === 'exemplar') {
         if (this.#entry.send_exemplars) this.#addExemplar(point);
       } else {
@@ -83,7 +111,7 @@ export class SendRound {
 
   #addExemplar(point: PointReader): void {
     const series = this.#cache.find(point.view, point.labelsStart, point.start);
-    if (typeof series === 'object') this.#points.push(this.list.add(point, series, this.#readBytes));
+    if (typeof series === 'object') this.#points.push(this.list.add(point, series));
   }
 
   /** Returns why it is left out. */
@@ -96,17 +124,17 @@ export class SendRound {
     if (!isInBounds) return 'out_of_bounds';
     if (timeMs <= series.newestMs) return timeMs === series.newestMs ? 'duplicate' : 'out_of_order';
     series.newestMs = timeMs;
-    this.#points.push(this.list.add(point, series, this.#readBytes));
+    this.#points.push(this.list.add(point, series));
     return undefined;
   }
 
   /**
    * Series fill one shard after the other, in the order in which they first appear, because neighbours compress best together. So a round
-   * that is repeated has the same requests. Metadata has a shard of its own, because some receivers ignore it beside samples.
+   * that is repeated has the same requests.
    */
-  shards(): Points[] {
-    const [{ list }, points] = [this, this.#points];
-    const shards = Array.from({ length: Math.min(shardsMax, this.#requestsCount) }, (): number[] => []);
+  shardsOf(points: Points): Points[] {
+    const { list } = this;
+    const shards = Array.from({ length: Math.min(shardsMax, this.#requestsCountOf(points)) }, (): number[] => []);
     // A slot has the negated number of its points, until it gets the number of its shard.
     const slots = new Int32Array(slotsPerPoint * points.length);
     const slotOf = (point: number): number => (list.shardKeyOf(point) >>> 2) % slots.length;
@@ -122,6 +150,32 @@ export class SendRound {
       shards[slots[slot] as number]?.push(point);
     }
     discard(slots);
-    return [...shards, this.#metadata];
+    return shards;
+  }
+
+  /**
+   * Bodies with the oldest unsent sample of one series: a few from all over the round, and then one of each further target in the batches
+   * that follow it. The receiver may refuse all that the round has.
+   */
+  *probes(laterBatches: Iterable<Uint8Array>): Generator<Uint8Array> {
+    const { list } = this;
+    const bySeries = Map.groupBy(list.samplesAmong(this.#points), (point) => list.shardKeyOf(point));
+    const oldest = [...bySeries.values()].map((points) => points.slice(0, 1));
+    const count = Math.min(ownProbesMax, oldest.length);
+    // Backwards, because a scrape ends with the series that the node has made itself, which are seldom refused.
+    for (let index = count; index > 0; index--)
+      yield list.bodyOf(oldest[Math.floor((index * oldest.length) / count) - 1] ?? []);
+
+    const [seen, later] = [new Set(list.targetsOf(this.#points)), new PointList()];
+    for (const batch of laterBatches) {
+      for (const point = new PointReader(batch); point.next();) {
+        if (point.kind === 'metadata') continue;
+        const series = this.#cache.find(point.view, point.labelsStart, point.start);
+        if (typeof series === 'string' || seen.has(series.target)) continue;
+        seen.add(series.target);
+        later.clear();
+        if (point.kind === 'float') yield later.bodyOf([later.add(point, series)]);
+      }
+    }
   }
 }

@@ -2,6 +2,7 @@
 // give several *sources* the same labels, and they then share one *record*.
 //
 // A full cache takes no more series: all come round in turn, so evicting one for another would make every one miss.
+import { crc32 } from 'node:zlib';
 import { discard, hourMs, minuteMs, reportIfBug } from '../base/index.ts';
 import { Labels } from '../model/index.ts';
 import type { Relabeling } from '../relabel/index.ts';
@@ -9,7 +10,7 @@ import { encodeLabelFields, FieldReader } from '../wire/index.ts';
 import { ByteArena } from './arena.ts';
 import { LabelTable, tableEntryBytes } from './label-table.ts';
 
-const offsets = { newestMs: 0, shardKey: 8, length: 12, labels: 16 };
+const offsets = { newestMs: 0, shardKey: 8, target: 12, length: 16, labels: 20 };
 
 /** The *fate* of a source is one of these, or the address of its record. Its sign is negative until the source is seen again. */
 const [filtered, invalid, firstAddress] = [1, 2, 3];
@@ -24,11 +25,12 @@ export class OutgoingSeries {
   }
 
   /** Adds a record, and points at it. */
-  add(view: DataView, start: number, end: number, shardKey: number): void {
+  add(view: DataView, start: number, end: number, shardKey: number, target: number): void {
     const { records } = this;
     this.address = records.extend(offsets.labels);
     records.append(view, start, end);
     records.view.setInt32(this.address + offsets.shardKey, shardKey, true);
+    records.view.setInt32(this.address + offsets.target, target, true);
     records.view.setInt32(this.address + offsets.length, end - start, true);
     this.newestMs = -Infinity;
   }
@@ -45,6 +47,11 @@ export class OutgoingSeries {
   /** Equal for equal labels. */
   get shardKey(): number {
     return this.records.view.getInt32(this.address + offsets.shardKey, true);
+  }
+
+  /** The key of the target of its first source. */
+  get target(): number {
+    return this.records.view.getInt32(this.address + offsets.target, true);
   }
 
   get newestMs(): number {
@@ -64,6 +71,16 @@ function* labelsIn(fields: Uint8Array): Generator<[string, string]> {
   }
 }
 
+/** So many selectors of targets are kept, for the gaps that name them. */
+const selectorsMax = 10_000;
+
+/** The results of a rule count as a target of their own, even if they keep the labels of scraped ones. */
+function targetSelectorOf(source: Labels): string {
+  const [name, instance] = [source.metricName, source.get('instance')];
+  if (!instance || name.includes(':') || name.startsWith('ALERTS')) return `{__name__=${JSON.stringify(name)}}`;
+  return `{job=${JSON.stringify(source.get('job'))},instance=${JSON.stringify(instance)}}`;
+}
+
 export class OutgoingCache {
   readonly #externalLabels: Labels;
   readonly #relabel: Relabeling;
@@ -71,6 +88,8 @@ export class OutgoingCache {
   readonly #fates = new LabelTable();
   /** By the labels after relabeling. */
   readonly #addresses = new LabelTable();
+  /** By the key of the target, which is a hash of its selector. */
+  #selectors = new Map<number, string>();
   #series = new OutgoingSeries();
   #sweptMs = -Infinity;
 
@@ -103,24 +122,35 @@ export class OutgoingCache {
   }
 
   #fateOf(given: Uint8Array, isKept: boolean): number {
+    let source: Labels;
     let labels: Labels | undefined;
     try {
-      labels = this.#relabel(Labels.of([...this.#externalLabels.entries(), ...labelsIn(given)]));
+      source = Labels.of([...labelsIn(given)]);
+      labels = this.#relabel(Labels.of([...this.#externalLabels.entries(), ...source.entries()]));
     } catch (error) {
       return reportIfBug(error) ?? invalid;
     }
     if (!labels) return filtered;
     if (labels.metricName === '') return invalid;
     const { buffer, length } = encodeLabelFields(labels.entries());
-    return this.#recordOf(new DataView(buffer), 0, length, isKept).address;
+    const selector = targetSelectorOf(source);
+    const target = crc32(selector) | 0;
+    if (this.#selectors.size < selectorsMax) this.#selectors.set(target, selector);
+    return this.#recordOf(new DataView(buffer), 0, length, target, isKept).address;
+  }
+
+  /** They find the stored series of these targets. Undefined if one is not known. */
+  selectorsOf(targets: readonly number[]): string[] | undefined {
+    const selectors = targets.flatMap((target) => this.#selectors.get(target) ?? []);
+    return selectors.length === targets.length ? selectors : undefined;
   }
 
   /** A new record that is not kept is overwritten by the next one. */
-  #recordOf(view: DataView, start: number, end: number, isKept: boolean): OutgoingSeries {
+  #recordOf(view: DataView, start: number, end: number, target: number, isKept: boolean): OutgoingSeries {
     const series = this.#series;
     series.address = this.#addresses.get(view, start, end);
     if (series.address !== 0) return series;
-    series.add(view, start, end, this.#addresses.shortHash);
+    series.add(view, start, end, this.#addresses.shortHash, target);
     if (isKept) this.#addresses.set(series.address);
     else series.records.length = series.address;
     return series;
@@ -130,14 +160,16 @@ export class OutgoingCache {
   sweep(nowMs: number): void {
     if (Math.abs(nowMs - this.#sweptMs) < (this.#hasRoom ? hourMs : 2 * minuteMs)) return;
     this.#sweptMs = nowMs;
-    const old = this.#series;
-    this.#series = new OutgoingSeries();
+    const [old, oldSelectors] = [this.#series, this.#selectors];
+    [this.#series, this.#selectors] = [new OutgoingSeries(), new Map()];
     this.#addresses.replaceAll(() => 0);
     this.#fates.replaceAll((fate) => {
       if (fate < firstAddress) return fate < 0 ? 0 : -fate;
       old.address = fate;
-      const moved = this.#recordOf(old.records.view, old.start, old.end, true);
+      const moved = this.#recordOf(old.records.view, old.start, old.end, old.target, true);
       moved.newestMs = old.newestMs;
+      const selector = oldSelectors.get(old.target);
+      if (selector) this.#selectors.set(old.target, selector);
       return -moved.address;
     });
     discard(old.records.view);

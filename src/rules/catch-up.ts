@@ -1,6 +1,7 @@
 // Keeps the recovery of a group (failover/recovery.ts), and evaluates the slots that it owes: one at a time, oldest first, and only when
 // the runner has no slot due. It evaluates only recording rules, because an alert for the past could fire again after it has resolved.
 import { assert } from '../base/index.ts';
+import type { ResultOrder } from './contracts.ts';
 import { type Rule, type RuleGroup, slotsOf } from './definitions.ts';
 import { GroupEvaluator } from './evaluator.ts';
 import { firstEarlyIn, missedIn, outagesIn, type ProgressGap, type ProgressReading } from './failover/gaps.ts';
@@ -14,10 +15,10 @@ import {
   mayCatchUp,
   oldestOwedMs,
 } from './failover/recovery.ts';
-import { sourcesWaitMs } from './failover/timings.ts';
+import { catchUpWaitMs, sourcesWaitMs } from './failover/timings.ts';
 import type { OwnerTurn } from './failover/turns.ts';
 import type { OpenSeries } from './open-series.ts';
-import type { EvaluationPorts } from './ports.ts';
+import { type EvaluationPorts, withOrder } from './ports.ts';
 import { readProgress, writeProgress } from './progress.ts';
 import { sourcesDelayMs, sourcesOf } from './sources.ts';
 import { lookBackMs } from './stored-state.ts';
@@ -40,6 +41,8 @@ interface Backlog {
 
 const isRecording = ({ kind }: Rule): boolean => kind === 'recording';
 
+const keyOf = ({ tenant, namespace, group }: RuleGroup): string => JSON.stringify([tenant, namespace, group]);
+
 export class CatchUp {
   readonly #ports: EvaluationPorts;
   readonly #allGroups: () => readonly RuleGroup[];
@@ -61,6 +64,13 @@ export class CatchUp {
 
   get openSeries(): OpenSeries | undefined {
     return this.#last?.openSeries;
+  }
+
+  /** Of the results that the runner writes now. */
+  orderOf(group: RuleGroup): ResultOrder {
+    if (!this.#backlog && oldestOwedMs(this.#recovery) === undefined) return { group: keyOf(group), kind: 'in-order' };
+    const recoveringMs = Math.max(0, (this.#recovery.normalFromMs ?? 0) - this.#ports.clock.nowMs());
+    return { group: keyOf(group), kind: 'ahead', patienceMs: recoveringMs + catchUpWaitMs };
   }
 
   noteProgress(group: RuleGroup, reading: ProgressReading, health: RunnerHealth): void {
@@ -143,7 +153,8 @@ export class CatchUp {
   #recorderOf(group: RuleGroup): BacklogRecorder {
     const rules = group.rules.filter(isRecording);
     const sources = sourcesOf({ ...group, rules }, this.#allGroups());
-    return { group, rules, sources, evaluator: new GroupEvaluator(this.#ports) };
+    const ports = withOrder(this.#ports, () => ({ group: keyOf(group), kind: 'owed' }));
+    return { group, rules, sources, evaluator: new GroupEvaluator(ports) };
   }
 
   /** Whether the groups that these rules read have their final results for the time that this slot queries. */

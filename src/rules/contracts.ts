@@ -50,6 +50,15 @@ export interface SampleSearch {
   readonly admit?: ResultAdmission | undefined;
 }
 
+/**
+ * Where the results of a write stand among those of their group, for receivers that need each series in order. `owed`: they are of a missed
+ * slot. `ahead`: older slots are still owed, and should follow within `patienceMs`. `in-order`: none is owed.
+ */
+export type ResultOrder = { readonly group: string } & (
+  | { readonly kind: 'in-order' | 'owed' }
+  | { readonly kind: 'ahead'; readonly patienceMs: number }
+);
+
 /** Each method rejects if the node can't do it now, so that another node or a later attempt may do better. */
 export interface RuleStorage {
   /** For each query its result, or the error that it would have on every node. */
@@ -57,7 +66,7 @@ export interface RuleStorage {
   /** Leaves out stale markers. Series keep their replica labels, and are not united. */
   read(searches: readonly SampleSearch[]): Promise<(readonly RuleSample[])[]>;
   /** Resolves when the samples are durable. If some are invalid, the others are stored, and it resolves to the reason. */
-  append(samples: readonly RuleSample[]): Promise<string | undefined>;
+  append(samples: readonly RuleSample[], order?: ResultOrder): Promise<string | undefined>;
 }
 
 /** An alert as Alertmanager gets it. */

@@ -1,6 +1,6 @@
 // What rules need from a node. They know no thread, no disk and no route, so the simulator and `timbala rules test` run the same code.
 import type { Clock, Log } from '../ports/index.ts';
-import type { AlertNotice, Delivery, RuleStorage } from './contracts.ts';
+import type { AlertNotice, Delivery, ResultOrder, RuleStorage } from './contracts.ts';
 import type { RuleRoom } from './room.ts';
 
 /** This node's place among the nodes that may evaluate a group. */
@@ -17,6 +17,17 @@ export interface EvaluationPorts {
   readonly log: Log;
   /** Undefined: rules may take any memory. */
   readonly room?: RuleRoom;
+}
+
+/** The same ports, whose writes tell their order. */
+export function withOrder(ports: EvaluationPorts, orderOf: () => ResultOrder): EvaluationPorts {
+  const { storage } = ports;
+  const ordered: RuleStorage = {
+    query: (queries) => storage.query(queries),
+    read: (searches) => storage.read(searches),
+    append: (samples) => storage.append(samples, orderOf()),
+  };
+  return { ...ports, storage: ordered };
 }
 
 export interface RulePorts extends EvaluationPorts {

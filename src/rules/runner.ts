@@ -25,7 +25,7 @@ import {
   unknownPosition,
   whenToClaim,
 } from './failover/turns.ts';
-import type { RulePorts } from './ports.ts';
+import { type RulePorts, withOrder } from './ports.ts';
 import { Claims, type GroupProgress, newestStoredIn, readProgress, writeProgress } from './progress.ts';
 import { lookBackMs } from './stored-state.ts';
 
@@ -75,7 +75,10 @@ export class GroupRunner {
   constructor(group: RuleGroup, ports: RulePorts, { allGroups, isAdded, isSuccessor }: RunnerTerms) {
     this.#scheduled = scheduled(group);
     this.#ports = ports;
-    this.evaluator = new GroupEvaluator(ports, allGroups);
+    this.evaluator = new GroupEvaluator(
+      withOrder(ports, () => this.#catchUp.orderOf(this.group)),
+      allGroups,
+    );
     this.#catchUp = new CatchUp(ports, allGroups);
     this.#heartbeat = new Heartbeat(ports, isAdded ? { state: 'unbroken' } : unproven, () =>
       this.evaluator.sendAgain(this.group, this.#termsOf(this.group, this.#currentSlotMs)),

@@ -2,7 +2,7 @@
 // No member is optional, so the compiler finds what a new feature has forgotten. Other folders import only a feature's index.ts and
 // section.ts. These are two files, because a node without a configuration file loads no schema.
 import type * as z from 'zod';
-import type { Problem, SettingsPage, StorageStatusPage } from '../api/index.ts';
+import type { ForwardingEntry, Problem, SettingsPage, StorageStatusPage } from '../api/index.ts';
 import type { TimbalaError } from '../base/index.ts';
 import type { ConfigFile } from '../documents/yaml/index.ts';
 import type { FileLines, Tenants } from '../model/index.ts';
@@ -113,6 +113,8 @@ export interface OwnProblems {
   readonly jobs?: MemberJobs | undefined;
   /** The entries of `timbala.forward`. Only for a reader of all tenants. */
   readonly forwardNames?: readonly string[] | undefined;
+  /** The state of those entries that the reader may see. */
+  readonly forwarding?: readonly ForwardingEntry[] | undefined;
   /** Of its HTTP API. */
   readonly hasAuthentication?: boolean | undefined;
 }

@@ -32,4 +32,4 @@ export { profileSecondsMax } from './bounds.ts';
 export { withSettingNotes } from './setting-notes.ts';
 export type { ProblemsPage, RoomPage } from '../api/index.ts';
 export type { NodeFile } from './config-files/node-file.ts';
-export type { ForwardedLabels } from './forward/index.ts';
+export type { ClosedGaps, ForwardedLabels } from './forward/index.ts';

@@ -52,7 +52,7 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
     one: v1('admin/tsdb/delete_series'),
     node: [
       ...v1('admin/cluster/decommission admin/cluster/recommission admin/cluster/remove admin/cluster/room'),
-      ...v1('admin/bucket/stores admin/bucket/remove'),
+      ...v1('admin/bucket/stores admin/bucket/remove admin/forwarding/close_gaps'),
       ...v1('admin/restore admin/tsdb/clean_tombstones admin/tsdb/snapshot'),
       '/-/reload',
       '/debug/pprof/heap',

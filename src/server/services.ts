@@ -209,6 +209,7 @@ export class NodeServices {
     const forwarding = new ForwardService({
       ...ports,
       start: { ...ofWorkers, dataDirectory, memoryBytes: memory.forwardBytesMax },
+      members,
       waitingBytesMax: memory.forwardWaitingBytesMax,
       globals: this.globals,
       omittedLabels: config.cluster ? ['__replica__', ...replicaLabels] : [],

@@ -162,6 +162,8 @@ test('through stops, crashes, double scrapes and backlogs, each missing sample l
     const commands = await gapCommands(name);
     assert.ok(commands.length > 0);
     for (const line of commands) await shell.run(`${line} --http-addr=${first.url}`);
+    // The gap of the crash is that of another member.
+    await eventually(async () => assert.deepEqual(await gapCommands(name), []));
   }
   await settle('the commands', windowed);
   await assert.rejects(shell.run(`${(await gapCommands('strict'))[0]} --http-addr=${first.url}`), /out of order/);

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { parse } from 'yaml';
 import { writtenSamples } from '../../sim/scrape/written.ts';
+import type { ProblemsPage } from '../../src/api/index.ts';
 import { mib } from '../../src/base/index.ts';
 import { unwrapSnappy } from '../../src/wire/index.ts';
 import { run } from '../config/support.ts';
@@ -38,7 +39,7 @@ test('a node forwards what it scrapes and records, beside a receiver that hangs,
       new Set([...(received.get(name) ?? []), ...series.filter((each) => !each.startsWith('scrape_'))]),
     );
     logIns.add(`${request.headers.authorization} ${request.headers['x-scope-orgid']}`);
-    return name === 'hanging' ? undefined : response.writeHead(status).end();
+    return name === 'hanging' ? undefined : response.writeHead(status).end(status === 400 ? 'out of bounds' : '');
   });
   const rules = [
     { record: 'total', expr: 'sum(m)' },
@@ -51,6 +52,7 @@ test('a node forwards what it scrapes and records, beside a receiver that hangs,
     url: `http://${address}/${name}?key=PLANTED`,
     remote_timeout: '3s',
     ...secrets,
+    ...(name === 'hanging' && { queue_config: { retry_on_http_429: false } }),
   });
   const job = (name: string, labels = {}) => ({ job_name: name, static_configs: [{ targets: [address], labels }] });
   const config = JSON.stringify({
@@ -91,9 +93,42 @@ test('a node forwards what it scrapes and records, beside a receiver that hangs,
     status = 204;
   });
 
+  await t.test('the command of a gap sends no own metrics, and ends the warning, as --dismiss does', async () => {
+    const gapLines = async (): Promise<string[]> =>
+      (await dataAt<ProblemsPage>(node.url, 'status/problems')).problems.flatMap(({ line = '' }) =>
+        line.startsWith('timbala forward shop ') ? line : [],
+      );
+    const newGap = async (): Promise<string> => {
+      status = 400;
+      await eventually(async () => assert.equal((await gapLines()).length, 1));
+      status = 204;
+      const sentOf = async () =>
+        (await dataAt<ProblemsPage>(node.url, 'status/problems')).forwarding?.find(({ name }) => name === 'shop')
+          ?.sentCount ?? 0;
+      const sentCount = await sentOf();
+      await eventually(async () => assert.ok((await sentOf()) > sentCount));
+      return `${(await gapLines())[0]} --http-addr=${node.url}`;
+    };
+    await shell.run(`${await newGap()} --dismiss`);
+    await eventually(async () => assert.deepEqual(await gapLines(), []));
+    await shell.run(await newGap());
+    await eventually(async () => assert.deepEqual(await gapLines(), []));
+
+    const start = Math.floor(Date.now() / 1000) - 600;
+    await shell.run(
+      `timbala forward central '{__name__!=""}' --start=${start} --config-file=${path} --http-addr=${node.url}`,
+    );
+    assert.ok(received.get('central')?.has('pushed{__replica__="a"}'));
+    assert.deepEqual(
+      [...(received.get('central') ?? [])].filter((series) => series.includes('job="timbala"')),
+      [],
+    );
+  });
+
   await t.test('operators are told what is not forwarded, but no secret', async () => {
     const checked = await run(`config check --scrape=on ${path}`);
     assert.match(checked, /drop selectors .* do not stop forwarding to central/);
+    assert.match(checked, /retry_on_http_429: false, samples are dropped whenever hanging/);
     for (const text of [checked, log()]) assert.match(text, /unnamed\S+ to the list timbala.forward/);
     await shell.run(`timbala report --seconds=1 --output=${directory}/report.tar.gz --http-addr=${node.url}`);
     const report = String(gunzipSync(readFileSync(join(directory, 'report.tar.gz'))));

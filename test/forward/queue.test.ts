@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { SimDisk } from '../../sim/disk.ts';
-import { hourMs, kib, minuteMs, secondMs } from '../../src/base/index.ts';
+import { hourMs, kib, minuteMs, secondMs, TimbalaError } from '../../src/base/index.ts';
 import { withFile } from '../../src/forward/queue/files.ts';
 import { testRandom } from '../support/seeds.ts';
 import { ForwardSite, startMs } from './site.ts';
@@ -132,6 +132,58 @@ test('on a disk that is nearly full, the queue gives up its files and goes on in
     [site.missingAmong(timesMs), site.timesAt(), site.forwarder.report().diskFailure],
     [timesMs, later, ''],
   );
+});
+
+test('without room on the disk, an entry that is stuck or removed loses its oldest samples, and the others nothing', async () => {
+  for (const entries of [{ central: {}, other: {} }, { other: {} }]) {
+    const site = new ForwardSite({ central: {}, other: {} }, smallDisk(), 16 * kib);
+    site.disk.allocate('parts', 50 * kib);
+    site.respond = (_, host) => (host === 'central' ? 401 : 204);
+    site.follow(entries);
+    const timesMs = await site.scrape(40);
+    assert.deepEqual(site.timesAt('other'), timesMs);
+    site.follow({ central: {}, other: {} });
+    await recover(site);
+    const missing = site.missingAmong(timesMs);
+    assert.deepEqual([[...missing, ...site.timesAt()], site.gapReasons], [timesMs, ['full']]);
+    assert.ok(missing.length > 0 && missing.length < 35, `${missing.length}`);
+  }
+});
+
+test('a disk that takes no more writes keeps its backlog, and memory keeps the newest samples', async () => {
+  const site = new ForwardSite(undefined, undefined, 16 * kib);
+  site.respond = () => 503;
+  const onDisk = await site.scrape(5);
+  site.disk.freeBytes = () => {
+    throw new TimbalaError('DISK_IO', 'the disk is gone');
+  };
+  const later = await site.scrape(40);
+  await recover(site);
+  const missing = site.missingAmong(later);
+  assert.deepEqual([site.timesAt(), site.gapReasons], [[...onDisk, ...later.slice(missing.length)], ['full']]);
+  assert.ok(missing.length > 0 && missing.length < 35, `${missing.length}`);
+});
+
+test('the backlog of a renamed entry is a gap of the new name, and without a backlog there is none', async () => {
+  const { site, timesMs } = await withBacklog(3);
+  site.follow({ renamed: { url: 'http://central' } });
+  await recover(site);
+  assert.deepEqual(site.missingAmong(timesMs), timesMs);
+  assert.match(site.problems.at(-1)?.what ?? '', /renamed may lack .* replaced the entry central/);
+
+  const healthy = new ForwardSite();
+  healthy.add([['m']]);
+  healthy.follow({ renamed: {} });
+  await recover(healthy);
+  assert.deepEqual(healthy.gapReasons, []);
+});
+
+test('a gap that was closed stays closed after a crash', async () => {
+  const { site } = await withBacklog(80, smallDisk());
+  await recover(site);
+  assert.equal(site.forwarder.closeGaps('central', { fromMs: 0, toMs: site.clock.nowMs() }), 1);
+  site.restart(site.disk.afterCrash(undefined));
+  assert.deepEqual(site.gapReasons, ['crash']);
 });
 
 test('a removed entry keeps its position for an hour, also across a restart', async () => {

@@ -1,7 +1,7 @@
 // What an entry sends, and what it does with each response.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hourMs, kib, minuteMs, secondMs } from '../../src/base/index.ts';
+import { gib, hourMs, kib, mib, minuteMs, secondMs } from '../../src/base/index.ts';
 import { forwardProblems } from '../../src/server/forward/problems.ts';
 import { ForwardSite, startMs } from './site.ts';
 
@@ -10,7 +10,7 @@ const acceptedBy = (site: ForwardSite): string[] =>
   site.accepted.get('central')?.map(({ labels }) => String(labels)) ?? [];
 
 test('a response that does not blame the samples loses none, and delays no other entry', async () => {
-  for (const response of ['hang', 301, 307, 401, 403, 404, 405, 408, 415, 429, 500, 503] as const) {
+  for (const response of ['hang', 301, 307, 400, 401, 403, 404, 405, 408, 409, 413, 415, 429, 500, 503] as const) {
     const site = new ForwardSite({ central: {}, other: {} });
     site.respond = (_, host) => (host === 'central' ? response : 204);
     const timesMs = await site.scrape(10, ['m'], minuteMs);
@@ -41,27 +41,27 @@ test('a request that is too large is halved, down to the one sample that is drop
   const site = new ForwardSite();
   site.respond = (samples) =>
     samples.length > 4 || samples.some(({ labels }) => labels.metricName === 'm7') ? 413 : 204;
-  await site.scrape(1, names(20));
-  assert.deepEqual([site.counts, acceptedBy(site).length], [{ sent: 19, rejected: 1 }, 19]);
+  await site.scrape(1, names(20), 10 * secondMs);
+  assert.deepEqual([site.counts, new Set(acceptedBy(site)).size], [{ sent: 19, rejected: 1 }, 19]);
 });
 
 test('a rejected batch costs the others nothing, and only operators see the response', async () => {
   const site = new ForwardSite();
-  const body = 'quoted '.repeat(1000);
+  const body = `${'quoted '.repeat(100)}out of order: ${'quoted '.repeat(900)}`;
   site.respond = (samples) => (samples.some(({ labels }) => labels.metricName === 'bad') ? { status: 400, body } : 204);
-  site.add([['a'], ['b', 'bad'], ['c']]);
+  site.add([['a'], ['b', 'bad'], ['c']], { instances: ['1', '2', '3'] });
   await site.advance(minuteMs);
   assert.deepEqual(
     [acceptedBy(site), site.counts, site.requests.length],
-    [['a{job="j"}', 'c{job="j"}'], { sent: 2, rejected: 2 }, 4],
+    [['a{instance="1", job="j"}', 'c{instance="3", job="j"}'], { sent: 2, rejected: 2 }, 5],
   );
   const [[shown], ofReader, ofOther] = (['all', ['default'], ['shop']] as const).map((tenants) =>
     forwardProblems(site.forwarder.report(), tenants, "it's.yml"),
   ) as [ReturnType<typeof forwardProblems>, unknown[], unknown[]];
-  assert.equal(shown?.what.match(/quoted/g)?.length, Math.floor(kib / 7));
+  assert.equal(shown?.what.match(/quoted/g)?.length, Math.floor(kib / 7) - 2);
   assert.match(
     shown?.line ?? '',
-    / --start=2026-01-01T00:00:00Z --end=2026-01-01T00:00:01Z --config-file='it'\\''s.yml'$/,
+    / '\{job="j",instance="2"\}' --start=2026-01-01T00:00:00Z --end=2026-01-01T00:00:01Z --config-file='it'\\''s.yml'$/,
   );
   assert.deepEqual([ofReader.length, ofOther.length], [1, 0]);
   assert.doesNotMatch(JSON.stringify([ofReader, site.log]), /quoted/);
@@ -77,6 +77,24 @@ test('a backlog leaves in 16 parallel requests, and each series stays in order, 
     assert.equal(Math.max(...site.requests.map(({ samples }) => samples.length)), 10);
     assert.equal(site.requests.filter(({ atMs }) => atMs === startMs).length, 16);
   }
+});
+
+test('the advice for a delay names what limits a round, and following it makes rounds larger', async () => {
+  const longNames = names(40).map((name) => name.padEnd(50 * kib, 'x'));
+  const behind = async (max_samples_per_send: number, memoryBytes: number) => {
+    const site = new ForwardSite({ central: { queue_config: { max_samples_per_send } } }, undefined, memoryBytes);
+    site.roundTripMs = minuteMs;
+    site.add(
+      Array.from({ length: 12 }, () => longNames),
+      { instances: names(12) },
+    );
+    await site.advance(minuteMs + secondMs);
+    return { sentCount: site.entry.counts.sent, remedy: site.problems[0]?.remedy ?? '' };
+  };
+  const [small, usual, raised] = [await behind(2000, 16 * mib), await behind(2000, gib), await behind(4000, gib)];
+  assert.match(small.remedy, /Raise --memory/);
+  assert.match(usual.remedy, /Raise queue_config.max_samples_per_send/);
+  assert.deepEqual([small.sentCount, usual.sentCount, raised.sentCount], [80, 200, 320]);
 });
 
 test('timestamps that stand still, run backwards or lie far away cost no other series a sample', async () => {

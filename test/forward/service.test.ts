@@ -5,6 +5,7 @@ import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { filesOf, writtenSamples } from '../../sim/scrape/written.ts';
 import { hourMs, kib, mib, minuteMs, secondMs } from '../../src/base/index.ts';
+import { Members } from '../../src/cluster/members/index.ts';
 import { Labels } from '../../src/model/index.ts';
 import type { WorkerHandle } from '../../src/ports/index.ts';
 import type { NodeView } from '../../src/server/feature.ts';
@@ -41,6 +42,7 @@ async function start(aheadMs = 0) {
     log,
     workers: { spawn, createChannel: () => assert.fail() },
     start: { logLevel: 'error', dataDirectory: '', memoryBytes: mib, userAgent: '' },
+    members: new Members(),
     waitingBytesMax: kib,
     globals: { externalLabels: async () => Labels.of({ site: 'north', twin: 'a' }), onChange() {} },
     omittedLabels: ['twin'],

@@ -47,11 +47,28 @@ test('a mistake in a named entry has its line', () => {
 });
 
 test('keys that only tune Prometheus are named', () => {
-  const entry = { queue_config: { max_shards: 5, max_samples_per_send: 9 }, metadata_config: { send_interval: '1m' } };
+  const entry = {
+    queue_config: { max_shards: 5, max_samples_per_send: 9 },
+    metadata_config: { max_samples_per_send: 5 },
+  };
   assert.deepEqual(parsedFile(stringify(forwarding({ a: entry }))).settings.forward.idle, [
     'p.yml, line 5: queue_config.max_shards',
-    'p.yml, line 8: metadata_config.send_interval',
+    'p.yml, line 8: metadata_config.max_samples_per_send',
   ]);
+});
+
+test('values that release 0.6.0 has ignored still load, and an invalid one is named', () => {
+  const read = (retry_on_http_429: unknown, send_interval: unknown) => {
+    const file = forwarding({ a: { queue_config: { retry_on_http_429 }, metadata_config: { send_interval } } });
+    const { entries, idle } = parsedFile(stringify(file)).settings.forward;
+    return [entries[0]?.queue_config.retry_on_http_429, entries[0]?.metadata_config.send_interval, idle.length];
+  };
+  assert.deepEqual(read(undefined, undefined), [true, 60_000, 0]);
+  assert.deepEqual(read(null, null), [true, 60_000, 0]);
+  assert.deepEqual(read(false, '10m'), [false, 600_000, 0]);
+  assert.deepEqual(read(true, '0s'), [true, 60_000, 0]);
+  assert.deepEqual(read('perhaps', 'often'), [true, 60_000, 2]);
+  assert.deepEqual(read([false], { a: 1 }), [true, 60_000, 2]);
 });
 
 test('members that lack an entry are named, also those of an earlier release', () => {

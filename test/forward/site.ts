@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { filesOf, type WrittenSample, writtenSamples } from '../../sim/scrape/written.ts';
+import type { Problem } from '../../src/api/index.ts';
 import { mib, secondMs } from '../../src/base/index.ts';
 import { type EntryReport, Forwarder } from '../../src/forward/index.ts';
 import { Labels } from '../../src/model/index.ts';
 import { NodeHashes } from '../../src/node/index.ts';
 import { type HttpClient, type HttpClientAnswer, sleep } from '../../src/ports/index.ts';
 import { parseNodeFile } from '../../src/server/config-files/node-file.ts';
+import { forwardProblems } from '../../src/server/forward/problems.ts';
 import { encodeWriteRequest, packRequest, unwrapSnappy } from '../../src/wire/index.ts';
 import { oneSample, TestLog } from '../fixtures/server/node.ts';
 
@@ -22,15 +24,18 @@ export const forwarding = (entries: Readonly<Record<string, object>>) => ({
 
 export const parsedFile = (yaml: string) => parseNodeFile('p.yml', { ...filesOf({ 'p.yml': yaml }), checkTls() {} });
 
-type Response = number | Partial<HttpClientAnswer> | 'hang';
+export type SiteResponse = number | Partial<HttpClientAnswer> | 'hang';
 
 export class ForwardSite {
   readonly log = new TestLog();
   readonly files: Record<string, string> = {};
   /** By host. */
   readonly accepted = new Map<string, WrittenSample[]>();
-  readonly requests: { readonly atMs: number; readonly samples: readonly WrittenSample[] }[] = [];
-  respond = (_samples: readonly WrittenSample[], _host: string): Response => 204;
+  readonly requests: { readonly atMs: number; readonly samples: readonly WrittenSample[]; readonly text: string }[] =
+    [];
+  /** What a response takes, besides a few milliseconds. */
+  roundTripMs = 0;
+  respond = (_samples: readonly WrittenSample[], _host: string): SiteResponse => 204;
   clock = new SimClock(startMs);
   disk: SimDisk;
   forwarder: Forwarder;
@@ -48,12 +53,13 @@ export class ForwardSite {
   #open(): Forwarder {
     const { clock, disk, log } = this;
     const post: HttpClient['post'] = async (url, _type, body, timeoutMs) => {
-      const [{ host }, samples] = [new URL(url), writtenSamples(unwrapSnappy(body as Uint8Array, 32 * mib))];
+      const request = Buffer.from(unwrapSnappy(body as Uint8Array, 32 * mib));
+      const [{ host }, samples] = [new URL(url), writtenSamples(request)];
       const given = this.respond(samples, host);
-      this.requests.push({ atMs: clock.nowMs(), samples });
+      this.requests.push({ atMs: clock.nowMs(), samples, text: samples.length === 0 ? String(request) : '' });
       if (given === 'hang') return sleep(clock, timeoutMs).then(() => Promise.reject(new Error('no response')));
       // Requests that are under way together arrive in any order.
-      await sleep(clock, 1 + ((this.requests.length * 7) % 10));
+      await sleep(clock, this.roundTripMs + 1 + ((this.requests.length * 7) % 10));
       if (given === 204) this.accepted.set(host, [...(this.accepted.get(host) ?? []), ...samples]);
       return { status: typeof given === 'number' ? given : 500, headers: {}, body: '', ...(given as object) };
     };
@@ -83,16 +89,27 @@ export class ForwardSite {
     this.follow(entries);
   }
 
-  /** Queues one batch for each list of metrics, at once. */
+  /** Queues one batch for each list of metrics, at once. With `instances`, each is the scrape of that target. */
   add(
     lists: readonly (readonly string[])[],
-    { timeMs = this.clock.nowMs(), tenant = 'default', isOfRules = false } = {},
+    { timeMs = this.clock.nowMs(), tenant = 'default', isOfRules = false, instances = [] as readonly string[] } = {},
   ): void {
-    const batchOf = (names: readonly string[]) => {
-      const request = encodeWriteRequest(names.map((name) => oneSample({ job: 'j', __name__: name }, timeMs, 1)));
+    const batchOf = (names: readonly string[], index: number) => {
+      const target = { job: 'j', ...(instances[index] && { instance: instances[index] }) };
+      const request = encodeWriteRequest(names.map((name) => oneSample({ ...target, __name__: name }, timeMs, 1)));
       return { tenant, isOfRules, queuedMs: this.clock.nowMs(), packed: packRequest(request) };
     };
     this.forwarder.append(lists.map(batchOf));
+  }
+
+  addMetadata(metrics: readonly string[]): void {
+    const request = encodeWriteRequest(
+      [],
+      metrics.map((metric) => ({ metric, type: 'gauge', help: '', unit: '' })),
+    );
+    this.forwarder.append([
+      { tenant: 'default', isOfRules: false, queuedMs: this.clock.nowMs(), packed: packRequest(request) },
+    ]);
   }
 
   /** Requests that are about to leave do so before the time moves. */
@@ -125,6 +142,11 @@ export class ForwardSite {
   /** Only those above 0. */
   get counts(): Record<string, number> {
     return Object.fromEntries(Object.entries(this.entry.counts).filter(([, count]) => count > 0));
+  }
+
+  /** As an operator sees them. */
+  get problems(): Problem[] {
+    return forwardProblems(this.forwarder.report(), 'all', 'p.yml');
   }
 
   get gapReasons(): string[] {

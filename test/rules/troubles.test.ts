@@ -7,6 +7,7 @@ import { type Machine, type RulePlant, type Sight, Site } from '../../sim/rules/
 import { minuteMs } from '../../src/base/index.ts';
 import { Labels } from '../../src/model/index.ts';
 import { type AlertNotice, slotName } from '../../src/rules/index.ts';
+import { HeldResults } from '../../src/server/forward/held-results.ts';
 
 interface Setting {
   readonly machinesCount: number;
@@ -236,3 +237,31 @@ for (const [name, isSlow] of [
     assert.equal(new Set(slots).size, slots.length);
   });
 }
+
+test('after an outage or a slow evaluation, recorded results can be forwarded in order, and none is missing', async () => {
+  for (const trouble of ['outage', 'slowness']) {
+    const passed: number[] = [];
+    let held: HeldResults | undefined;
+    const ports: RulePlant['ports'] = (sound) => {
+      const own = (held = new HeldResults(sound.clock, Infinity, ({ order }) => passed.push(order?.timeMs ?? 0)));
+      const append: typeof sound.storage.append = (samples, order) => {
+        const { timeMs } = samples.find(({ labels }) => labels.metricName === 'r') ?? {};
+        if (order && timeMs) own.take({ tenant: '', isOfRules: true, packed: [], order: { ...order, timeMs } });
+        return sound.storage.append(samples);
+      };
+      return { ...sound, storage: { ...sound.storage, append } };
+    };
+    const { outage, until } = siteWith({
+      machinesCount: 1,
+      groups: [[{ record: 'r', expr: 'x' }]],
+      valueOf: () => 1,
+      takes: (_, nowMinute) => (trouble === 'slowness' && nowMinute > 1 && nowMinute < 2 ? 0.6 : 0),
+      plant: { ports },
+    });
+    if (trouble === 'outage') await outage(1, 3);
+    await until(12);
+    held?.releaseAll();
+    const stepsMs = passed.slice(1).map((timeMs, index) => timeMs - (passed[index] ?? 0));
+    assert.deepEqual(new Set(stepsMs.filter((stepMs) => stepMs !== 0)), new Set([10_000]), trouble);
+  }
+});

@@ -2,6 +2,7 @@
 // *segments*, of which only the newest grows, and the oldest goes first.
 //
 // The queue yields to storage. If the disk is short of space, it drops its backlog, and passes new batches on through memory.
+// There, too, the oldest go first, so an entry that is stuck costs the others nothing.
 import { errorMessage, gib, hasCode, mib, reportIfBug } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import { bytesAt, queueDirectory, withFile } from './files.ts';
@@ -42,6 +43,8 @@ export class BatchQueue {
   /** A segment of an earlier process may have a torn end, and is never continued. */
   #growing: Segment | undefined;
   readonly #unsynced = new Set<Segment>();
+  /** The end of the last segment that was dropped from memory. Files before it are kept, so it can leave a hole. */
+  #droppedEnd = 0;
 
   /** `knownEnd`: the end that was last saved. A power failure may have lost the batches before it. Throws the errors of the disk. */
   constructor(disk: Disk, knownEnd: number, memoryBytesMax: number) {
@@ -58,18 +61,20 @@ export class BatchQueue {
     this.end = this.#segments.reduce((end, { start, sizeBytes }) => Math.max(end, start + sizeBytes), knownEnd);
   }
 
-  get start(): number {
-    return this.#segments[0]?.start ?? this.end;
+  /** Whether the batch at this position was dropped for lack of room. */
+  hasDropped(position: number): boolean {
+    if (position < (this.#segments[0]?.start ?? this.end)) return true;
+    const holds = ({ start, sizeBytes }: Segment): boolean => position >= start && position < start + sizeBytes;
+    return position < this.#droppedEnd && !this.#segments.some(holds);
   }
 
   get sizeBytes(): number {
     return sizeOf(this.#segments);
   }
 
-  /** Returns false if neither the disk nor memory has room for them. */
-  append(batches: readonly QueuedBatch[]): boolean {
+  append(batches: readonly QueuedBatch[]): void {
     const [first] = batches;
-    if (!first) return true;
+    if (!first) return;
     const bytes = encodeBatches(batches);
     const fresh = { start: this.end, firstMs: first.queuedMs, sizeBytes: 0 };
     try {
@@ -81,11 +86,21 @@ export class BatchQueue {
     }
     if (this.failure) {
       this.#growing = undefined;
-      if (sizeOf(this.#segments.filter((each) => each.bytes)) + bytes.length > this.#memoryBytesMax) return false;
+      this.#freeMemory(bytes.length);
       this.#segments.push({ ...fresh, sizeBytes: bytes.length, bytes });
     }
     this.end += bytes.length;
-    return true;
+  }
+
+  #freeMemory(addedBytes: number): void {
+    const inMemory = this.#segments.filter(({ bytes }) => bytes);
+    let excessBytes = sizeOf(inMemory) + addedBytes - this.#memoryBytesMax;
+    for (const segment of inMemory) {
+      if (excessBytes <= 0) return;
+      this.#segments.splice(this.#segments.indexOf(segment), 1);
+      this.#droppedEnd = segment.start + segment.sizeBytes;
+      excessBytes -= segment.sizeBytes;
+    }
   }
 
   #write(bytes: Uint8Array, fresh: Segment): void {

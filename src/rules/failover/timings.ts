@@ -53,5 +53,8 @@ export const sharedRecoveryMs = 270 * secondMs;
 /** Each owner leaves missed slots to each living owner before it for this long, which is usually enough to evaluate them all. */
 export const catchUpTurnMs = minuteMs;
 
+/** After a recovery, the last owner begins with the missed slots two turns later. Newer results wait for them a turn longer than that. */
+export const catchUpWaitMs = 3 * catchUpTurnMs;
+
 /** How long missed slots wait for the groups whose results they read. Those may be in a recovery, or may never come to these slots. */
 export const sourcesWaitMs = recoveryMsMax;

@@ -5,7 +5,7 @@ import { Labels } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { RoleContext } from '../role.ts';
 import { forwardFamilies } from './metrics.ts';
-import { forwardProblems } from './problems.ts';
+import { forwardProblems, shownEntries } from './problems.ts';
 import type { ForwardHandlers, ForwardListener, ForwardStart } from './protocol.ts';
 
 export async function startForwardRole({ ports, channel, start }: RoleContext): Promise<void> {
@@ -35,7 +35,11 @@ export async function startForwardRole({ ports, channel, start }: RoleContext): 
       forwarder.append(batches);
     },
     metrics: () => forwardFamilies(active(), forwarder.report(), clock.nowMs()),
-    problems: ({ tenants, path }) => forwardProblems(forwarder.report(), tenants, path),
+    problems: ({ tenants, path }) => ({
+      problems: forwardProblems(forwarder.report(), tenants, path),
+      forwarding: shownEntries(active(), tenants),
+    }),
+    closeGaps: ({ entry, ...extent }) => forwarder.closeGaps(entry, extent),
     delayMs: () => Math.max(0, ...active().map(({ delayMs }) => delayMs)),
     stop: () => forwarder.stop(),
   };

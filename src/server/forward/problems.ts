@@ -1,15 +1,21 @@
 // What the page Status says about forwarding. Only operators learn what a receiver has responded.
-import type { Problem } from '../../api/index.ts';
+import type { ForwardingEntry, Problem } from '../../api/index.ts';
 import { minuteMs, secondMs } from '../../base/index.ts';
 import {
   type EntryReport,
+  everySeries,
   type ForwardGap,
   type ForwardReport,
   type GapReason,
+  partialOutageMsMax,
+  type ReceiverFailure,
   receiverText,
   removedKeptMs,
+  type RetriedFailure,
 } from '../../forward/index.ts';
 import { hasTenant, type Tenants } from '../../model/index.ts';
+
+type TextOf = (failure: ReceiverFailure) => string;
 
 const causes: Readonly<Record<GapReason, string>> = {
   crash: 'this node or its forwarding thread crashed',
@@ -20,37 +26,68 @@ const causes: Readonly<Record<GapReason, string>> = {
   late: 'rules were evaluated late, so their results were out of order',
 };
 
+const delayRemedies: Readonly<Record<EntryReport['bottleneck'], string>> = {
+  retries: 'Requests fail now and then, and are retried. Check the load and the limits of the receiver',
+  memory: 'The memory of this node limits how much is sent at once. Raise --memory',
+  'request-size': 'Each round of requests waits for the receiver. Raise queue_config.max_samples_per_send',
+};
+
 const timeText = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\.\d+/, '');
 const forShell = (word: string): string => (/^[\w./:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 const warning = (what: string, remedy: string): Problem => ({ level: 'warning', what, remedy });
 
-function gapProblem({ entry, reason, fromMs, toMs }: ForwardGap, rejection: string | undefined, path: string): Problem {
-  const [start, end] = [timeText(fromMs), timeText(toMs + secondMs)];
-  const range = `--start=${start} --end=${end}`;
+function gapProblem(gap: ForwardGap, rejection: string | undefined, path: string): Problem {
+  const { entry, reason, formerEntry, selectors } = gap;
+  const [start, end] = [timeText(gap.fromMs), timeText(gap.toMs + secondMs)];
+  const cause = formerEntry ? `it has replaced the entry ${formerEntry}, whose backlog was not sent` : causes[reason];
   const detail = reason === 'rejected' && rejection ? `. Its last rejection: ${rejection}` : '';
+  const remedy = [
+    reason === 'rejected' ? 'It may have stored the rest of each request. Fix the cause first.' : [],
+    'If the receiver accepts out-of-order samples, this command fills the gap, and ends this warning.',
+    selectors ? [] : 'It also sends pushed samples of that time.',
+    'Most samples then arrive twice, and VictoriaMetrics stores those duplicates unless it deduplicates.',
+    'To end the warning without sending, add --dismiss.',
+  ];
+  const words = [entry, ...(selectors ?? [everySeries])].map(forShell).join(' ');
+  const range = `--start=${start} --end=${end}`;
   return {
     level: 'warning',
-    what: `The receiver ${entry} may lack samples from ${start} to ${end}, because ${causes[reason]}${detail}.`,
-    remedy:
-      'This note stays for a week. If the receiver accepts out-of-order samples, send them again. ' +
-      'Narrow the selector if it should not get pushed samples:',
-    line: `timbala forward ${forShell(entry)} '{__name__!="",job!="timbala"}' ${range} --config-file=${forShell(path)}`,
+    what: `The receiver ${entry} may lack samples from ${start} to ${end}, because ${cause}${detail}.`,
+    remedy: remedy.flat().join(' '),
+    line: `timbala forward ${words} ${range} --config-file=${forShell(path)}`,
   };
 }
 
-function stateProblems({ name, delayMs, removedMs }: EntryReport, failure: string | undefined): Problem[] {
+function failureRemedy({ blame, areOthersAccepted }: RetriedFailure): string {
+  const queued = 'Samples are queued, and the node retries automatically.';
+  if (blame === 'rate') return `Raise the receiver's limit on the rate, or lower max_samples_per_send. ${queued}`;
+  const limit = `${partialOutageMsMax / minuteMs} minutes`;
+  if (areOthersAccepted)
+    return `The receiver accepts other samples. If it refuses these for ${limit}, they become a gap.`;
+  const check = `Check the receiver, and its entry in remote_write. ${queued}`;
+  if (blame === 'setup') return check;
+  const doubt = 'The response does not show that the samples are at fault, so they are kept.';
+  const way = 'If they are too old for the receiver, set queue_config.sample_age_limit to go on without them.';
+  return blame === 'request' ? `${check} ${doubt} ${way}` : `${check} ${doubt}`;
+}
+
+function stateProblems(entry: EntryReport, textOf: TextOf): Problem[] {
+  const { name, delayMs, removedMs, failure, metadataFailure } = entry;
   if (removedMs !== undefined) {
     const remedy = `If that is a mistake, put it back by ${timeText(removedMs + removedKeptMs)}, and no sample is lost.`;
     return [warning(`The entry ${name} has left timbala.forward, so its receiver gets no samples.`, remedy)];
   }
-  if (failure) {
-    const remedy =
-      'Check the receiver, and its entry in remote_write. Samples are queued, and the node retries automatically.';
-    return [warning(`Forwarding to ${name} fails: ${failure}.`, remedy)];
+  if (failure) return [warning(`Forwarding to ${name} fails: ${textOf(failure)}.`, failureRemedy(failure))];
+  const problems: Problem[] = [];
+  if (delayMs >= minuteMs) {
+    const remedy = `${delayRemedies[entry.bottleneck]}, or send fewer series with write_relabel_configs.`;
+    problems.push(warning(`Forwarding to ${name} is ${Math.floor(delayMs / minuteMs)} min behind.`, remedy));
   }
-  if (delayMs < minuteMs) return [];
-  const remedy = 'If this does not shrink, the receiver is too slow. Raise max_samples_per_send, or send fewer series.';
-  return [warning(`Forwarding to ${name} is ${Math.floor(delayMs / minuteMs)} min behind.`, remedy)];
+  if (metadataFailure) {
+    const remedy = 'Samples are not affected. If the receiver needs no metadata, set metadata_config.send to false.';
+    problems.push(warning(`Requests to ${name} that have only metadata fail: ${textOf(metadataFailure)}.`, remedy));
+  }
+  return problems;
 }
 
 /** `path`: of the configuration file. */
@@ -59,15 +96,29 @@ export function forwardProblems(
   tenants: Tenants,
   path: string,
 ): Problem[] {
-  const textOf = (failure: EntryReport['failure']): string | undefined =>
-    failure && (tenants === 'all' ? receiverText(failure) : failure.reason);
+  const textOf: TextOf = (failure) => (tenants === 'all' ? receiverText(failure) : failure.reason);
   const problems = entries
     .filter(({ tenant }) => hasTenant(tenants, tenant))
     .flatMap((entry) => [
-      ...stateProblems(entry, textOf(entry.failure)),
-      ...gaps.filter((gap) => gap.entry === entry.name).map((gap) => gapProblem(gap, textOf(entry.rejection), path)),
+      ...stateProblems(entry, textOf),
+      ...gaps
+        .filter((gap) => gap.entry === entry.name)
+        .map((gap) => gapProblem(gap, entry.rejection && textOf(entry.rejection), path)),
     ]);
   if (!diskFailure) return problems;
   const remedy = 'Free some space, or check the disk. Until then, even a short outage of a receiver leaves a gap.';
   return [warning(`The queue for forwarding can't be written: ${diskFailure}.`, remedy), ...problems];
 }
+
+/** The entries of these tenants, whether they have a problem or not. */
+export const shownEntries = (entries: readonly EntryReport[], tenants: Tenants): ForwardingEntry[] =>
+  entries
+    .filter(({ tenant }) => hasTenant(tenants, tenant))
+    .map(({ name, failure, delayMs, acceptedAgoMs, counts }) => ({
+      name,
+      state: failure ? 'failing' : delayMs >= minuteMs ? 'behind' : acceptedAgoMs === undefined ? 'waiting' : 'working',
+      delayMs,
+      acceptedAgoMs: acceptedAgoMs === undefined ? null : Math.round(acceptedAgoMs),
+      sentCount: counts.sent,
+      rejectedCount: counts.rejected,
+    }));

@@ -1,15 +1,24 @@
 // The messages of forwarding: from the workers that make samples to the main thread, and between that and the forwarding worker.
-import type { Problem } from '../../api/index.ts';
+import type { ForwardingEntry, Problem } from '../../api/index.ts';
+import { kib } from '../../base/index.ts';
+import type { GapExtent } from '../../forward/index.ts';
 import type { QueuedBatch } from '../../forward/queue/index.ts';
 import type { ForwardEntry } from '../../forward/settings/index.ts';
 import type { Tenants } from '../../model/index.ts';
+import type { ResultOrder } from '../../rules/index.ts';
 import type { MetricFamily } from '../metrics/registry.ts';
 import type { StorageStart } from '../role.ts';
 
 export interface MadeBatches extends Pick<QueuedBatch, 'tenant' | 'isOfRules'> {
   /** Each has a buffer of its own. */
   readonly packed: readonly Uint8Array[];
+  /** Only for results of recording rules. `timeMs`: of the newest sample. */
+  readonly order?: ResultOrder & { readonly timeMs: number };
 }
+
+/** With what their objects take. */
+export const sizeOfBatches = ({ packed }: MadeBatches): number =>
+  packed.reduce((sum, { length }) => sum + length + kib / 4, 0);
 
 /** What scraping and rules know of forwarding. */
 export interface ForwardIntake {
@@ -25,6 +34,17 @@ export interface ForwardedLabels {
   readonly externalLabels: Readonly<Record<string, string>>;
   /** The names of the external labels that this node does not send. */
   readonly omittedLabels: readonly string[];
+}
+
+export interface GapRange extends GapExtent {
+  readonly entry: string;
+}
+
+/** The answer of POST /api/v1/admin/forwarding/close_gaps. */
+export interface ClosedGaps {
+  /** How many have shrunk or gone, on all members. */
+  readonly gapsCount: number;
+  readonly unreachedNodes: readonly string[];
 }
 
 export interface ForwardStart extends Pick<StorageStart, 'logLevel' | 'dataDirectory'> {
@@ -52,7 +72,12 @@ export type ForwardHandlers = {
   }) => void;
   readonly metrics: () => MetricFamily[];
   /** `path`: of the configuration file. */
-  readonly problems: (reader: { readonly tenants: Tenants; readonly path: string }) => Problem[];
+  readonly problems: (reader: { readonly tenants: Tenants; readonly path: string }) => {
+    readonly problems: readonly Problem[];
+    readonly forwarding: readonly ForwardingEntry[];
+  };
+  /** Returns how many gaps have shrunk or gone. */
+  readonly closeGaps: (range: GapRange) => number;
   /** Of the entry that is furthest behind. */
   readonly delayMs: () => number;
   readonly stop: () => Promise<void>;

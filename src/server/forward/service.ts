@@ -1,7 +1,8 @@
 // The main thread's side of forwarding. It gathers the batches of scrapes and rules, and hands them to the forwarding worker once a second.
 // Nobody waits for that worker: what finds no room here becomes a gap. It runs only while there are entries, or a queue of earlier ones.
-import { type Problem, statusHandler } from '../../api/index.ts';
-import { errorText, kib, minuteMs, reportIfBug, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
+import { ApiError, type Problem, statusHandler } from '../../api/index.ts';
+import { errorText, minuteMs, reportIfBug, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
+import type { Members } from '../../cluster/members/index.ts';
 import { type QueuedBatch, queueDirectory } from '../../forward/queue/index.ts';
 import type { ForwardSettings } from '../../forward/settings/index.ts';
 import type { Tenants } from '../../model/index.ts';
@@ -18,14 +19,18 @@ import type { FeatureProblems, ListeningNode, NodeFeature, NodeView } from '../f
 import type { NodeGlobals } from '../global-settings.ts';
 import { type MetricFamily, single } from '../metrics/registry.ts';
 import { type NodeRoute, route } from '../route.ts';
-import type {
-  ForwardedLabels,
-  ForwardHandlers,
-  ForwardIntake,
-  ForwardListener,
-  ForwardStart,
-  LostBatches,
-  MadeBatches,
+import { gapClosingRoute } from './gap-closing.ts';
+import { HeldResults } from './held-results.ts';
+import {
+  type ForwardedLabels,
+  type ForwardHandlers,
+  type ForwardIntake,
+  type ForwardListener,
+  type ForwardStart,
+  type GapRange,
+  type LostBatches,
+  type MadeBatches,
+  sizeOfBatches,
 } from './protocol.ts';
 
 export interface ForwardServiceOptions {
@@ -33,8 +38,9 @@ export interface ForwardServiceOptions {
   readonly log: Log;
   readonly disk: Disk;
   readonly workers: Workers;
+  readonly members: Members;
   readonly start: ForwardStart;
-  /** For the batches that wait on this thread. */
+  /** For the batches that wait on this thread. Results of rules that wait for older ones may take as much again. */
   readonly waitingBytesMax: number;
   readonly globals: Pick<NodeGlobals, 'externalLabels' | 'onChange'>;
   /** In a cluster, the replica labels. A receiver that deduplicates by them would keep the targets of only one member. */
@@ -54,6 +60,8 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
   tenants: readonly string[] = [];
   readonly #options: ForwardServiceOptions;
   readonly #listeners: (() => void)[] = [];
+  readonly #held: HeldResults;
+  readonly #gapRoute: NodeRoute;
   #settings: ForwardSettings | undefined;
   #state: 'starting' | 'started' | 'closed' = 'starting';
   #worker: { readonly handle: WorkerHandle; readonly peer: RpcPeer<ForwardHandlers> } | undefined;
@@ -68,6 +76,8 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
 
   constructor(options: ForwardServiceOptions) {
     this.#options = options;
+    this.#held = new HeldResults(options.clock, options.waitingBytesMax, (made) => this.#gather(made));
+    this.#gapRoute = gapClosingRoute(options.members, (range) => this.#closeGaps(range));
     options.globals.onChange(() => this.#follow());
   }
 
@@ -77,7 +87,15 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
       route('read', 'GET /api/v1/status/forwarding', 'The labels that forwarded series get', labels, {
         tenancy: 'none',
       }),
+      this.#gapRoute,
     ];
+  }
+
+  async #closeGaps(range: GapRange): Promise<number> {
+    if (this.tenants.length === 0) return 0;
+    const count = await this.#ask((peer) => peer.call('closeGaps', range));
+    if (count === undefined) throw new ApiError('unavailable', 'the forwarding thread does not respond; try again');
+    return count;
   }
 
   async #labels(): Promise<ForwardedLabels> {
@@ -161,16 +179,23 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
     await worker?.handle.terminate();
   }
 
-  take({ packed: all, ...origin }: MadeBatches): void {
-    const { clock, aheadMs, waitingBytesMax } = this.#options;
-    if (!this.tenants.includes(origin.tenant)) return;
-    const queuedMs = Math.round(clock.nowMs() - aheadMs());
+  take(made: MadeBatches): void {
+    if (!this.tenants.includes(made.tenant)) return;
     // However large one scrape is, it finds room while the worker keeps up.
-    if (this.#waitingBytes > waitingBytesMax) return this.#lose('memory', queuedMs, queuedMs);
-    for (const packed of all) {
-      this.#waiting.push({ ...origin, queuedMs, packed });
-      this.#waitingBytes += packed.length + kib / 4;
-    }
+    if (this.#waitingBytes <= this.#options.waitingBytesMax) return this.#held.take(made);
+    const nowMs = this.#nowMs;
+    this.#lose('memory', nowMs, nowMs);
+  }
+
+  /** By the clock of the samples. */
+  get #nowMs(): number {
+    return Math.round(this.#options.clock.nowMs() - this.#options.aheadMs());
+  }
+
+  #gather(made: MadeBatches): void {
+    const [{ clock, waitingBytesMax }, { tenant, isOfRules }, queuedMs] = [this.#options, made, this.#nowMs];
+    for (const packed of made.packed) this.#waiting.push({ tenant, isOfRules, queuedMs, packed });
+    this.#waitingBytes += sizeOfBatches(made);
     const handOver = (): void => this.#inTurn(() => this.#handOver());
     if (this.#waitingBytes > waitingBytesMax / 4) handOver();
     else this.#timer ??= clock.setTimer(gatherMs, handOver);
@@ -221,12 +246,14 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
 
   async problems({ file }: NodeView, tenants: Tenants): Promise<FeatureProblems> {
     const path = file.path ?? 'FILE';
-    const problems: Problem[] = (await this.#ask((peer) => peer.call('problems', { tenants, path }))) ?? [];
+    const told = await this.#ask((peer) => peer.call('problems', { tenants, path }));
+    const problems: Problem[] = [...(told?.problems ?? [])];
     if (this.#death) {
       const remedy = `The node retries automatically. Check the directory ${queueDirectory} in the data directory, and --memory.`;
       problems.push({ level: 'error', what: `Forwarding has stopped: ${this.#death}.`, remedy });
     }
-    return { problems, forwardNames: tenants === 'all' ? this.#entries.map(({ name }) => name) : undefined };
+    const forwardNames = tenants === 'all' ? this.#entries.map(({ name }) => name) : undefined;
+    return { problems, forwardNames, forwarding: told?.forwarding };
   }
 
   /** The configuration on the page Settings has the entries. */
@@ -235,6 +262,7 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
   /** To be called when scrapes and rules have stopped. */
   async stop(): Promise<void> {
     this.#state = 'closed';
+    this.#held.releaseAll();
     this.#inTurn(() => this.#handOver());
     this.#inTurn(async () => this.#worker?.peer.call('stop', undefined));
     await waitAtMost(this.#options.clock, stopMsMax, this.#turns);

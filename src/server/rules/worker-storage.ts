@@ -4,6 +4,7 @@ import { isRuleState } from '../../documents/index.ts';
 import { defaultTenant, type Labels, tenantLabel } from '../../model/index.ts';
 import {
   notAVector,
+  type ResultOrder,
   type RuleQuery,
   type RuleResult,
   type RuleSample,
@@ -69,14 +70,25 @@ export class WorkerStorage implements RuleStorage {
     return this.#tenant === defaultTenant ? labels : labels.with(tenantLabel, this.#tenant);
   }
 
-  #forward(samples: readonly RuleSample[]): void {
+  /** Alerts are never made up for, so their series wait for nothing. */
+  #forward(samples: readonly RuleSample[], order: ResultOrder | undefined): void {
     const results = samples.filter(({ labels }) => !isRuleState(labels.metricName));
-    const packed = this.#encoder.encode(results, packRequest);
-    if (packed.length > 0) this.#main.notify('forward', { tenant: this.#tenant, isOfRules: true, packed });
+    const { ordered = [], prompt = [] } = Object.groupBy(results, ({ labels }) =>
+      order && !labels.metricName.startsWith('ALERTS') ? 'ordered' : 'prompt',
+    );
+    const made = (some: readonly RuleSample[]) => ({
+      tenant: this.#tenant,
+      isOfRules: true,
+      packed: this.#encoder.encode(some, packRequest),
+    });
+    if (prompt.length > 0) this.#main.notify('forward', made(prompt));
+    if (!order || ordered.length === 0) return;
+    const timeMs = ordered.reduce((newestMs, sample) => Math.max(newestMs, sample.timeMs), -Infinity);
+    this.#main.notify('forward', { ...made(ordered), order: { ...order, timeMs } });
   }
 
-  async append(samples: readonly RuleSample[]): Promise<string | undefined> {
-    if (this.#isForwarded()) this.#forward(samples);
+  async append(samples: readonly RuleSample[], order?: ResultOrder): Promise<string | undefined> {
+    if (this.#isForwarded()) this.#forward(samples, order);
     let refusal: string | undefined;
     for (const body of this.#encoder.encode(samples))
       refusal = (await this.#main.call('append', { tenant: this.#tenant, body })) ?? refusal;

@@ -168,7 +168,8 @@ export function problemsPage(
   if (!seesNodes)
     return { problems: [...(areUnsent ? [unsentForTenant] : []), ...shared].map(ofNoNode), earlierNodes: [] };
   const listed = new Map<string, ListedProblem>();
-  for (const [node, told] of members.toSorted(([a], [b]) => (a < b ? -1 : 1))) {
+  const sorted = members.toSorted(([a], [b]) => (a < b ? -1 : 1));
+  for (const [node, told] of sorted) {
     for (const problem of told?.problems ?? [unheard]) {
       const key = JSON.stringify(problem);
       const nodes = [...(listed.get(key)?.nodes ?? []), ...(node === '' ? [] : [node])];
@@ -184,5 +185,6 @@ export function problemsPage(
     ...externalLabelProblems(members),
     ...forwardingProblems(members),
   ];
-  return { problems: bySeverity(all), earlierNodes };
+  const forwarding = sorted.flatMap(([node, told]) => (told?.forwarding ?? []).map((entry) => ({ ...entry, node })));
+  return { problems: bySeverity(all), earlierNodes, ...(forwarding.length > 0 && { forwarding }) };
 }

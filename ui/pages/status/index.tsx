@@ -16,6 +16,7 @@ import { ProblemList } from '../../parts/problem-list.tsx';
 import { Table } from '../../parts/table.tsx';
 import type { NodeStatusPage, OptionStatus } from '../../../src/api/status-pages.ts';
 import { withManualLinks } from '../../parts/manual-links.tsx';
+import { ForwardingTable } from './forwarding.tsx';
 
 const refreshMs = 5_000;
 const bytes = (count: number): string => shortNumber(count, 'bytes', 3);
@@ -65,7 +66,7 @@ function Section({ title, children }: { readonly title: string; readonly childre
 function Problems() {
   const { page, failure } = problems.value;
   if (!page) return failure ? <FailureNotice failure={failure} /> : <p class="status-well quiet-text">Loading …</p>;
-  const { earlierNodes } = page;
+  const { earlierNodes, forwarding } = page;
   const isWhole = seesNode() && earlierNodes.length === 0;
   return (
     <>
@@ -82,6 +83,11 @@ function Problems() {
             A member that runs an earlier release shows them only on its own Status page.
           </Notice>
         </div>
+      )}
+      {forwarding && (
+        <Section title="Forwarding">
+          <ForwardingTable entries={forwarding} />
+        </Section>
       )}
     </>
   );

@@ -1,0 +1,124 @@
+// What an entry does after a response (docs/operating/forwarding.md has the table). Where these rules conflict, the earlier one wins:
+//
+//   1. A response that does not depend on the samples loses none. In doubt, they are kept.
+//   2. A 429 for the rate is retried, unless the entry says `retry_on_http_429: false`.
+//   3. Nothing that is refused for its content stops the entry for good.
+//   4. Refusals add few requests. What those can't clear is dropped.
+//
+// A status alone rarely tells whether the samples are at fault: VictoriaMetrics answers 400 to a wrong path, and a firewall 403 to a label
+// value. So either the text names a fault of samples, or *probes* show that the receiver accepts others while it refuses these.
+import { minuteMs, secondMs } from '../base/index.ts';
+
+/** Behind a load balancer, a few tries in a row reach different servers. They cost less than a probe, which may arrive twice. */
+const triesBeforeProbe = 3;
+/** Most failures of a receiver are over by then. */
+const hiccupMsMax = 10 * secondMs;
+const proofsMin = 3;
+/** A part of a receiver can be down while the rest accepts samples, as during a rolling restart. */
+export const partialOutageMsMax = 3 * minuteMs;
+
+export interface WriteResponse {
+  /** 0 if there is no response. */
+  readonly status: number;
+  readonly text: string;
+  readonly hasRetryAfter: boolean;
+}
+
+/** What is known about a request that has got a response. */
+export interface RequestFacts {
+  readonly retriesOn429: boolean;
+  readonly pointsCount: number;
+  readonly targetsCount: number;
+  /** Whether the budget allows a search for the refused target. */
+  readonly maySearch: boolean;
+  /** Whether all its targets have lately lost samples to this status. `refused`: each one alone, and it has not recovered. */
+  readonly record: 'none' | 'suspected' | 'refused';
+  /** Since its first failure. */
+  readonly failingMs: number;
+  /** The failures in a row, since the last probe that failed too. */
+  readonly triesCount: number;
+  /** How many of them were followed by other samples that the receiver accepted, and how long ago the first was. */
+  readonly proofsCount: number;
+  readonly provenMs: number;
+  /** Whether other samples were accepted after this response. Undefined until that has been tried. */
+  readonly areOthersAccepted: boolean | undefined;
+}
+
+/**
+ * `probe`: find out whether other samples are accepted, and decide again. `wait`: retry after a backoff. `confirm`: retry without one.
+ * `halve`: send two halves in turn. `search`: send two groups of targets.
+ */
+export type RequestAction = 'done' | 'probe' | 'wait' | 'confirm' | 'halve' | 'search' | 'drop';
+
+/** What a response blames. `request` and `receiver` are guesses: both may turn out to mean the samples. */
+export type Blame = 'nothing' | 'setup' | 'rate' | 'size' | 'samples' | 'request' | 'receiver';
+
+/** These are about the URL, the headers, the account or the connection. */
+const setupStatuses = new Set([401, 402, 404, 405, 406, 407, 408, 410, 411, 414, 415, 417, 421, 425, 426, 428, 431]);
+
+const anyOf = (...patterns: RegExp[]): RegExp => new RegExp(patterns.map(({ source }) => source).join('|'), 'i');
+
+const age = /out.of.(?:order|bounds)|too.old|too.far.in|older than/;
+/** As Prometheus, Mimir, Cortex and Thanos word them. */
+const faultOfSamples = anyOf(
+  age,
+  /duplicate.(?:sample|label)|repeated timestamp/,
+  /(?:invalid|missing).(?:label|metric.name)|label.(?:name|value).too.long|max.label.names/,
+  /series.limit|limit of (?:active )?series|max.(?:active.)?series/,
+  /err-mimir-(?:label|sample|exemplar|(?:invalid-|max-)?native-histogram)/,
+);
+/** An endpoint for another protocol fails to parse the body, and may then complain about a name or a label. */
+const otherProtocol = /\b(?:pars|decod|unmarshal)/i;
+/** Mimir has stored the known series. Thanos words its limit otherwise, and stores nothing. */
+const newSeriesLeftOut = /err-mimir-max-(?:active-)?series/;
+const rate = /\brate\b|rate.?limit|too many requests|slow down|throttl/i;
+const tooLarge = /err-mimir-distributor-max-write-(?:message|request-data-item)-size/;
+
+/** A server may quote the path that it does not know, and a path may have any word. */
+const withoutPaths = (text: string): string => text.replaceAll(/(?<![\w/])\/[^\s"']*/g, '');
+
+export const blamesAge = (text: string): boolean => anyOf(age).test(text);
+
+export function blameOf({ status, text, hasRetryAfter }: WriteResponse): Blame {
+  if (status >= 200 && status < 300) return 'nothing';
+  if (status === 0 || status === 403 || status >= 500) return 'receiver';
+  if (status < 400 || setupStatuses.has(status)) return 'setup';
+  if (status === 429) {
+    if (newSeriesLeftOut.test(text)) return 'samples';
+    return hasRetryAfter || rate.test(text) ? 'rate' : 'receiver';
+  }
+  if (status === 413 || tooLarge.test(text)) return 'size';
+  const words = withoutPaths(text);
+  // Thanos sums up several faults of samples in this one word.
+  if (status === 409 && /: conflict\b/.test(words)) return 'samples';
+  return faultOfSamples.test(words) && !otherProtocol.test(words) ? 'samples' : 'request';
+}
+
+export function decide(response: WriteResponse, facts: RequestFacts): RequestAction {
+  const { record, maySearch, areOthersAccepted } = facts;
+  const blame = blameOf(response);
+  if (blame === 'nothing') return 'done';
+  if (response.status === 429 && !facts.retriesOn429 && blame !== 'samples') return 'drop';
+  if (blame === 'setup' || blame === 'rate') return 'wait';
+
+  const isSearchable = facts.targetsCount > 1 && maySearch && record !== 'refused';
+  const isDivisible = facts.pointsCount > 1;
+  if (blame === 'samples') return isSearchable ? 'search' : 'drop';
+  // A sample that is too large returns with each scrape, so only the first search for it is free.
+  if (blame === 'size' && isDivisible && (record === 'none' || maySearch)) return 'halve';
+
+  const mayBeOutage = blame === 'receiver' && record === 'none';
+  if (areOthersAccepted === undefined) {
+    const isEarly = facts.triesCount < triesBeforeProbe || (mayBeOutage && facts.failingMs < hiccupMsMax);
+    return isEarly && record !== 'refused' ? 'wait' : 'probe';
+  }
+  if (!areOthersAccepted) return 'wait';
+  if (record === 'refused') return 'drop';
+  if (isSearchable) return 'search';
+  if (mayBeOutage) {
+    // A timeout or a limit on the rate can let a small probe through, so the request must become as small before it is blamed.
+    if (isDivisible && facts.targetsCount === 1) return 'halve';
+    if (facts.provenMs < partialOutageMsMax) return 'wait';
+  }
+  return facts.proofsCount >= proofsMin ? 'drop' : 'confirm';
+}

@@ -1,0 +1,80 @@
+// The URL of an entry: posts one body of remote write 1.0, and describes the response.
+import { errorText, kib, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
+import type { Clock } from '../ports/index.ts';
+import { type ClientPorts, JobClient, StatusError } from '../targets/client/index.ts';
+import type { WriteResponse } from './decision.ts';
+import type { ForwardEntry } from './settings/index.ts';
+
+const retryAfterMsMax = 5 * minuteMs;
+
+export interface ReceiverFailure {
+  /** Has no secret. */
+  readonly reason: string;
+  /** The beginning of the body. It may quote samples or credentials, and is only for operators. */
+  readonly response: string;
+}
+
+export interface EndpointResponse extends WriteResponse {
+  /** Empty after a success. */
+  readonly reason: string;
+  /** The pause that it asks for, or 0. */
+  readonly pauseMs: number;
+}
+
+export const isAccepted = ({ status }: WriteResponse): boolean => status >= 200 && status < 300;
+export const failureOf = ({ reason, text }: EndpointResponse): ReceiverFailure => ({ reason, response: text });
+
+export const receiverText = ({ reason, response }: ReceiverFailure): string =>
+  response ? `${reason} (${JSON.stringify(response)})` : reason;
+
+export class WriteEndpoint {
+  readonly #entry: ForwardEntry;
+  readonly #clock: Clock;
+  readonly #client: JobClient;
+  readonly #headers: Readonly<Record<string, string>>;
+
+  constructor(entry: ForwardEntry, ports: ClientPorts) {
+    this.#entry = entry;
+    this.#clock = ports.clock;
+    this.#client = new JobClient(entry, entry.path, ports);
+    this.#headers = {
+      ...Object.fromEntries(entry.headers.map(([name, value]) => [name.toLowerCase(), value])),
+      'content-encoding': 'snappy',
+      'x-prometheus-remote-write-version': '0.1.0',
+    };
+  }
+
+  /** Never rejects. */
+  async post(body: Uint8Array): Promise<EndpointResponse> {
+    const { url, remote_timeout: timeoutMs } = this.#entry;
+    try {
+      const options = { headers: this.#headers, isStatusEnough: true };
+      const answer = await this.#client.post(url, 'application/x-protobuf', body, timeoutMs, options);
+      const { 'retry-after': retryAfter, location } = answer.headers;
+      return {
+        status: answer.status,
+        text: Buffer.from(answer.body).toString('utf8', 0, kib).trim(),
+        hasRetryAfter: retryAfter !== undefined,
+        reason: this.#reasonOf(answer.status, location),
+        pauseMs: this.#pauseMsOf(retryAfter),
+      };
+    } catch (error) {
+      reportIfBug(error);
+      return { status: 0, text: '', hasRetryAfter: false, reason: errorText(error), pauseMs: 0 };
+    }
+  }
+
+  #reasonOf(status: number, location: string | undefined): string {
+    if (status >= 200 && status < 300) return '';
+    const { message } = new StatusError(status);
+    const next = status < 400 && location ? URL.parse(location, this.#entry.url) : undefined;
+    // The user and the parameters of a URL may be secret.
+    return next ? `${message}, a redirect to ${next.protocol}//${next.host}${next.pathname.slice(0, 200)}` : message;
+  }
+
+  #pauseMsOf(retryAfter = '0'): number {
+    const isSeconds = /^\d+$/.test(retryAfter);
+    const pauseMs = isSeconds ? secondMs * Number(retryAfter) : Date.parse(retryAfter) - this.#clock.nowMs();
+    return Math.min(retryAfterMsMax, pauseMs || 0);
+  }
+}

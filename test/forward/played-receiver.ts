@@ -1,0 +1,97 @@
+// A receiver that is as strict as Prometheus about order, and that stores all of a request, some of it or nothing.
+import assert from 'node:assert/strict';
+import type { WrittenSample } from '../../sim/scrape/written.ts';
+import { secondMs } from '../../src/base/index.ts';
+import { ForwardSite, type SiteResponse } from './site.ts';
+
+export const outOfOrder = { status: 400, body: 'out of order sample' };
+
+export class PlayedReceiver {
+  readonly site: ForwardSite;
+  /** The response to each request, whatever it has. Nothing is stored then. */
+  turnsAway: (samples: readonly WrittenSample[]) => SiteResponse | undefined = () => undefined;
+  /** The response to a request with a sample of the metric `bad`. */
+  refusal: SiteResponse = outOfOrder;
+  storesSome = false;
+  repeatedCount = 0;
+  readonly #made = new Map<string, { readonly instance: string; readonly timeMs: number; readonly isBad: boolean }>();
+  readonly #stored = new Set<string>();
+  readonly #newestMs = new Map<string, number>();
+
+  constructor(entry: object = {}) {
+    this.site = new ForwardSite({ central: entry });
+    this.site.respond = (samples) => this.#respond(samples);
+  }
+
+  #respond(samples: readonly WrittenSample[]): SiteResponse {
+    const all = samples.map(({ labels, timeMs }) => {
+      const series = `${labels.metricName} ${labels.get('instance')}`;
+      const key = `${series} ${timeMs}`;
+      const isLate = timeMs < (this.#newestMs.get(series) ?? 0);
+      const { isBad } = this.#made.get(key) ?? assert.fail(`${key} was never scraped`);
+      return { series, timeMs, key, isLate, isBad };
+    });
+    const away = this.turnsAway(samples);
+    if (away) return away;
+    assert.deepEqual(
+      all.filter(({ isLate, key }) => isLate && !this.#stored.has(key)),
+      [],
+      'samples were overtaken',
+    );
+    const refusal = all.some(({ isBad }) => isBad) ? this.refusal : all.some(({ isLate }) => isLate) && outOfOrder;
+    for (const { series, timeMs, key, isLate, isBad } of refusal && !this.storesSome ? [] : all) {
+      if (this.#stored.has(key)) this.repeatedCount++;
+      if (isBad || isLate) continue;
+      this.#stored.add(key);
+      this.#newestMs.set(series, timeMs);
+    }
+    // The site keeps what gets 204, which long plays have no use for.
+    return refusal || 200;
+  }
+
+  /** Scrapes the targets `t0`, `t1` and so on. `isBad`: whether a scrape has the metric `bad` too. */
+  async scrape(
+    targetsCount: number,
+    durationMs: number,
+    isBad = (_target: number) => false,
+    intervalMs = 5 * secondMs,
+  ) {
+    const { site } = this;
+    const instances = Array.from({ length: targetsCount }, (_, target) => `t${target}`);
+    for (let passedMs = 0; passedMs < durationMs; passedMs += intervalMs) {
+      const timeMs = site.clock.nowMs();
+      const lists = instances.map((instance, target) => {
+        const names = isBad(target) ? ['m', 'bad', 'up'] : ['m', 'up'];
+        for (const name of names)
+          this.#made.set(`${name} ${instance} ${timeMs}`, { instance, timeMs, isBad: name === 'bad' });
+        return names;
+      });
+      site.add(lists, { instances });
+      await site.advance(intervalMs);
+    }
+  }
+
+  /** The targets of which a sample is missing that the receiver would have taken. Asserts that gaps name each missing sample. */
+  lackingTargets(): string[] {
+    const { gaps } = this.site.forwarder.report();
+    const missing = [...this.#made].flatMap(([key, sample]) => (this.#stored.has(key) ? [] : sample));
+    const isListed = ({ instance, timeMs }: (typeof missing)[number]): boolean =>
+      gaps.some(
+        ({ fromMs, toMs, selectors }) =>
+          timeMs >= fromMs && timeMs <= toMs && (selectors?.includes(`{job="j",instance="${instance}"}`) ?? true),
+      );
+    assert.deepEqual(missing.filter((sample) => !isListed(sample)).slice(0, 3), [], 'samples are lost without a gap');
+    return [...new Set(missing.flatMap(({ instance, isBad }) => (isBad ? [] : instance)))];
+  }
+
+  /** The most requests within any minute. */
+  get busiestMinuteCount(): number {
+    const timesMs = this.site.requests.map(({ atMs }) => atMs);
+    let [most, first] = [0, 0];
+    for (const [last, timeMs] of timesMs.entries()) {
+      while ((timesMs[first] ?? timeMs) <= timeMs - 60 * secondMs) first++;
+      most = Math.max(most, last - first + 1);
+    }
+    return most;
+  }
+}
