@@ -21,6 +21,7 @@ import { benchIngest } from './ingest.ts';
 import { benchLastHour } from './last-hour.ts';
 import { findPeers } from './peers.ts';
 import { benchLongRanges } from './long.ts';
+import { benchPanels } from './panels.ts';
 import { benchPlacement } from './placement.ts';
 import { benchQueryLatency } from './query.ts';
 import { benchReplay } from './replay.ts';
@@ -43,6 +44,7 @@ import { benchYears } from './years.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape|discovery|growth|long|years|storage|replay|all [options]
        npm run bench -- cluster|wide|cluster-growth|fill|forward|import|backup|merges|rewrites|cores|tenants [options]
+       npm run bench -- panels [--scenario=head|disk] [--only=timbala,victoriametrics,prometheus] [options]
        npm run bench -- day [--scenario=large] [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- restart [--node-option=OPTION]… [options]
@@ -133,6 +135,7 @@ const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Ro
     const names = new RegExp(flags.scenario, 'i');
     return [...(await benchQueryLatency(options, names)), ...(names.test('Q1h') ? await benchLastHour(options) : [])];
   },
+  panels: (options) => benchPanels(options, new RegExp(flags.scenario, 'i')),
   busy: async (options) => (await benchBusyServer(options)).rows(),
   rules: async (options) => (await benchRules(options)).rows(),
   scrape: (options) => benchScrape(options, new RegExp(flags.scenario, 'i')),
@@ -214,6 +217,12 @@ function peers(): Peer[] {
   });
 }
 
+function takesPart({ name, isFurther }: Peer, benchmark: string): boolean {
+  // Prometheus would double the time of this benchmark.
+  if (benchmark === 'panels' && name === 'prometheus') return flags.only !== '';
+  return !isFurther || withFurtherPeers.has(benchmark);
+}
+
 async function run(names: readonly string[]): Promise<void> {
   const workDirectory = flags.directory ? resolve(flags.directory) : temporaryDirectory('bench');
   const found = names.some((name) => name in besidePeers) ? peers() : [];
@@ -230,7 +239,7 @@ async function run(names: readonly string[]): Promise<void> {
   const measured: Row[] = [];
   try {
     for (const name of names) {
-      const options = { ...common, peers: found.filter(({ isFurther }) => !isFurther || withFurtherPeers.has(name)) };
+      const options = { ...common, peers: found.filter((peer) => takesPart(peer, name)) };
       const peerNames = options.peers.map((peer) => peer.name);
       const ofCluster = await ofClusters[name]?.(options);
       const rows = ofCluster?.rows ?? (await besidePeers[name]?.(options)) ?? [];

@@ -170,7 +170,7 @@ async function warmUp(client: Dispatcher): Promise<void> {
     for (const query of benchQueries) await timedRequest(client, pathOf(query, loadEndMs));
 }
 
-async function compareAnswers(what: string, path: string, clients: readonly NamedClient[]): Promise<void> {
+export async function compareAnswers(what: string, path: string, clients: readonly NamedClient[]): Promise<void> {
   const [extents, sums] = [new Map<string, string>(), new Map<string, string>()];
   for (const { name, client } of clients) {
     const { answer } = await timedRequest(client, path);

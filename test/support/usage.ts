@@ -50,6 +50,18 @@ export function cpuSeconds(pid: number): number {
   return ticks / ticksPerSecond;
 }
 
+/**
+ * Begins to measure the CPU time of the tree, in ms. The scheduler counts nanoseconds, so this suits single requests, which `cpuSeconds`
+ * does not. It misses threads that end meanwhile.
+ */
+export function cpuMeter(pid: number): () => number {
+  const tasks = (): string[] =>
+    processTree(pid).flatMap((process) => threadIds(process).map((thread) => `/proc/${process}/task/${thread}`));
+  const usedMsOf = (task: string): number => Number(readOrEmpty(`${task}/schedstat`).split(' ')[0]) / 1e6;
+  const before = new Map(tasks().map((task) => [task, usedMsOf(task)]));
+  return () => tasks().reduce((sum, task) => sum + Math.max(0, usedMsOf(task) - (before.get(task) ?? 0)), 0);
+}
+
 function ticksOf(stat: string, numbers: readonly number[]): number {
   // The command's name stands in parentheses and may hold anything; fields are counted from behind it.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
