@@ -18,6 +18,7 @@ export const kernelFlags = {
   wire: '--initialMemory 64',
   pages: '--initialMemory 64',
   histograms: '--initialMemory 7',
+  rows: '--initialMemory 3',
   text: '--initialMemory 12',
   scrape: '--initialMemory 32',
 };

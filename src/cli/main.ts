@@ -102,7 +102,7 @@ async function start(
   const { security, doubts = [] } = peerTls ? await readStreamSecurity(peerTls, clock.nowMs()) : {};
   for (const reason of doubts) log.warn('peer-certificate-doubtful', { reason });
   const network = security ? await NodeNetwork.secured(security) : new NodeNetwork();
-  const modules = await loadKernels(kernelDirectory, ['wire', 'head', 'pages', 'histograms', 'text', 'scrape']);
+  const modules = await loadKernels(kernelDirectory, ['wire', 'head', 'pages', 'histograms', 'rows', 'text', 'scrape']);
   const facts = {
     version: packageVersion(packageFile),
     runtimeVersion: process.version,

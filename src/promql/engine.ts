@@ -4,12 +4,11 @@
 import { assert, hourMs, minuteMs, present, windowMs } from '../base/index.ts';
 import { Annotations, type ToldAnnotations } from './annotations.ts';
 import { findPushable } from './fragments/pushable.ts';
-import type { GrowthKernel } from './histograms/index.ts';
 import { buildVector } from './operators/build.ts';
 import type { BuildContext } from './operators/build-context.ts';
 import { buildRange } from './operators/build-range.ts';
 import { evaluateScalar } from './operators/build-scalar.ts';
-import { type Evaluation, newEvaluation } from './operators/evaluation.ts';
+import { type EngineKernels, type Evaluation, newEvaluation } from './operators/evaluation.ts';
 import { removeMarkedNames } from './operators/series-naming.ts';
 import { type Expression, formatPosition } from './parse/index.ts';
 import { Grid, subqueryGrid } from './plan/grid.ts';
@@ -41,8 +40,7 @@ export interface EngineOptions {
   readonly usesRollups?: boolean;
   /** Other threads help with a range query that reads at least this much: the sum of the time ranges of all its series, ms. */
   readonly sharedFromMs?: number;
-  /** Makes `rate` of histograms faster, with the same results. */
-  readonly growthKernel?: GrowthKernel;
+  readonly kernels?: EngineKernels;
 }
 
 /** Some ten milliseconds of work. */
@@ -108,7 +106,7 @@ export class PromqlEngine {
   readonly #delayedNameRemoval: boolean;
   readonly #evaluatorOptions: EvaluatorOptions;
   readonly #sharedFromMs: number;
-  readonly #growthKernel: GrowthKernel | undefined;
+  readonly #kernels: EngineKernels | undefined;
 
   constructor(options: EngineOptions = {}) {
     this.#lookbackDeltaMs = options.lookbackDeltaMs ?? 5 * minuteMs;
@@ -119,7 +117,7 @@ export class PromqlEngine {
       usesRollups: options.usesRollups ?? true,
     };
     this.#sharedFromMs = options.sharedFromMs ?? sharedFromMsUsual;
-    this.#growthKernel = options.growthKernel;
+    this.#kernels = options.kernels;
   }
 
   /**
@@ -200,7 +198,7 @@ export class PromqlEngine {
         delayedNameRemoval: this.#delayedNameRemoval,
         usesStartTimestamps,
         control,
-        growthKernel: this.#growthKernel,
+        kernels: this.#kernels,
       },
       explainWith && { text, nowMs: explainWith },
     );

@@ -1,6 +1,14 @@
 // The interface between the PromQL engine and a storage. The same engine reads a node's own parts and head, the memory of a test, or
 // other nodes.
-import type { Labels, Matcher, RollupField, Rollups, RollupWindows, SampleBuffer } from '../model/index.ts';
+import type {
+  Labels,
+  Matcher,
+  RollupField,
+  Rollups,
+  RollupWindows,
+  SampleBuffer,
+  SamplesNeed,
+} from '../model/index.ts';
 
 export interface SelectRequest {
   readonly matchers: readonly Matcher[];
@@ -41,7 +49,7 @@ export interface SelectedSeries {
    * time order, one per timestamp, with stale markers. Synchronous, because the evaluation cannot wait. May throw QUERY_CANCELLED,
    * PART_CORRUPT, and SAMPLES_NO_ROOM if there are more samples than `into` may hold.
    */
-  read(into: SampleBuffer, range?: TimeRange): void;
+  read(into: SampleBuffer, range?: TimeRange, need?: SamplesNeed): void;
   /** Replaces the contents of `into` by the rollups in the range of the request. Left out: there are none. */
   readRollups?(into: Rollups, field: RollupField): void;
   /**

@@ -57,6 +57,7 @@ export interface RoleContext {
 /** The compiled kernels by name. */
 export interface NodeModules extends KernelModules {
   readonly histograms: WebAssembly.Module;
+  readonly rows: WebAssembly.Module;
   readonly text: WebAssembly.Module;
   readonly scrape: WebAssembly.Module;
 }

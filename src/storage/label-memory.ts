@@ -4,6 +4,8 @@ import type { Labels } from '../model/index.ts';
 
 /** Typical size of one series' labels and of the objects around them. Most label strings are short, or shared with other series. */
 export const labelsBytesUsual = 600;
+/** The part of that which a selected series takes while its labels are not decoded: its places in the sources, and its objects. */
+export const selectedBytes = 128;
 /** Memory that a string in a list takes in addition to its characters. */
 const listedTextBytes = 80;
 /** `labelsBytesUsual` covers strings up to this length. */
@@ -14,13 +16,11 @@ const usualTextLength = 64;
  */
 export function longTextBytes({ pairs }: Labels, neighbour?: Labels): number {
   let bytes = 0;
-  for (let i = 1; i < pairs.length; i += 2) bytes += longValueBytes(pairs[i] as string, neighbour?.pairs[i]);
+  for (let i = 1; i < pairs.length; i += 2) {
+    const value = pairs[i] as string;
+    if (value.length > usualTextLength && value !== neighbour?.pairs[i]) bytes += value.length;
+  }
   return bytes;
-}
-
-/** The same for one value. */
-export function longValueBytes(value: string, neighbour: string | undefined): number {
-  return value.length > usualTextLength && value !== neighbour ? value.length : 0;
 }
 
 /** Memory of a name or value in a list. */

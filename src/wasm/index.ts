@@ -16,6 +16,7 @@ export { LanesReader } from './lanes-reader.ts';
 export * from './head-contract.ts';
 export type { HeadFrame } from './head-chunks.ts';
 export { HeadReader } from './head-reader.ts';
+export { engineKernels } from './engine-kernels.ts';
 export { HistogramsKernel } from './histograms.ts';
 export type { GroupedBatch, SampleBatch } from './sample-batch.ts';
 export {

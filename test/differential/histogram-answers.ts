@@ -5,8 +5,8 @@ import { histogramJson } from '../../src/promql/histograms/index.ts';
 import { LimitedQueryControl, PromqlEngine, type QueryResult } from '../../src/promql/index.ts';
 import type { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import * as numbers from '../../src/promql/numbers/index.ts';
-import { HistogramsKernel, TextKernel } from '../../src/wasm/index.ts';
-import { loadTestModule } from '../fixtures/wasm/modules.ts';
+import { engineKernels, TextKernel } from '../../src/wasm/index.ts';
+import { loadTestModule, loadTestModules } from '../fixtures/wasm/modules.ts';
 import { metricKey } from '../support/prometheus-api.ts';
 import { endMs, startMs } from './histogram-data.ts';
 import type { HistogramQueries } from './histogram-queries.ts';
@@ -40,7 +40,7 @@ export function linesOf({ data, error, warnings = [], infos = [] }: Answer): str
   return [...series.sort(), ...warnings.toSorted(), ...infos.toSorted(), ...(error === undefined ? [] : [error])];
 }
 
-const engine = new PromqlEngine({ growthKernel: new HistogramsKernel(loadTestModule('histograms')) });
+const engine = new PromqlEngine({ kernels: engineKernels(loadTestModules()) });
 const writers = { numbers, sampleText: new TextKernel(loadTestModule('text')), histogramJson };
 
 /** What our engine answers. */

@@ -72,7 +72,7 @@ for (const place of ['the head', 'a part'] as const) {
       state = 'cancelled';
       const cancelled = { code: 'QUERY_CANCELLED' };
       assert.throws(() => series.map(({ labels }) => labels), cancelled);
-      assert.throws(() => Array.from(series.keys(), columnOf(series, 'pod')), cancelled);
+      assert.throws(() => columnOf(series, 'pod'), cancelled);
       assert.throws(() => fingerprintsOf(series), cancelled);
     });
   });

@@ -3,8 +3,9 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { mib } from '../../src/base/index.ts';
-import { columnOf, Labels, Matcher } from '../../src/model/index.ts';
+import { columnOf, Labels, Matcher, valueIn } from '../../src/model/index.ts';
 import type { ReadSession } from '../../src/storage/index.ts';
+import { selectedBytes } from '../../src/storage/label-memory.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { openWorld, startMs, type World } from '../crash/world.ts';
@@ -61,7 +62,7 @@ suite('the memory that a query is charged for labels', () => {
     for (const isWhole of [false, true]) {
       const selected = await chargedBytes(world, async (session, control) => {
         const series = (await session.select([{ matchers: flood, startMs: 0, endMs: 4e12 }], control))[0]?.series ?? [];
-        return isWhole ? series.map(({ labels }) => labels) : Array.from(series.keys(), columnOf(series, 'id'));
+        return isWhole ? series.map(({ labels }) => labels) : series.map((_, i) => valueIn(columnOf(series, 'id'), i));
       });
       assert.equal(selected.result.length, seriesCount);
       assert.ok(selected.bytes >= textBytes, `${selected.bytes} bytes for samples`);
@@ -79,7 +80,7 @@ suite('the memory that a query is charged for labels', () => {
     const { bytes } = await chargedBytes(world, (session, control) =>
       session.select([{ matchers: flood, startMs: 0, endMs: 4e12 }], control),
     );
-    assert.ok(bytes >= 500 * seriesCount, `${bytes} bytes for ${seriesCount} series`);
+    assert.ok(bytes >= selectedBytes * seriesCount, `${bytes} bytes for ${seriesCount} series`);
   });
 
   test('is small if only a few of many results are wanted', async () => {

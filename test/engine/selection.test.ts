@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { addPartition, holdsPartition, partitionsBytes, partitionsCount, present } from '../../src/base/index.ts';
 import { answerDigests } from '../../src/distributed/read/digest-answer.ts';
 import { SegmentSession } from '../../src/distributed/read/segment-session.ts';
-import { columnOf, factOf, fingerprintsOf, Labels } from '../../src/model/index.ts';
+import { columnOf, factOf, fingerprintsOf, Labels, valueIn } from '../../src/model/index.ts';
 import {
   evaluateFragment,
   type FragmentRequest,
@@ -14,6 +14,7 @@ import {
   seriesView,
 } from '../../src/promql/index.ts';
 import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
+import { HeadIndex } from '../../src/storage/head/head-postings.ts';
 import { ListLabels } from '../../src/storage/reader/list-labels.ts';
 import { openWorld } from '../crash/world.ts';
 import { allPods, inSession, openPods, places, pods } from './pods.ts';
@@ -44,7 +45,7 @@ for (const place of places) {
           .sort(Labels.compare);
         for (const name of ['kind', 'pod', 'zone', 'none'])
           assert.deepEqual(
-            Array.from(series.keys(), columnOf(series, name)),
+            series.map((_, i) => valueIn(columnOf(series, name), i)),
             expected.map((labels) => labels.get(name)),
           );
         assert.deepEqual(
@@ -90,7 +91,7 @@ test('digests read no labels, and a repeated fragment only those of the first se
   const { reader } = world.storage;
   const range = { fromMs: allPods.startMs, toMs: timeMs };
   const segments = () => [{ ...range, partitions: everyNth(3) }];
-  const spies = [mock.method(ListLabels.prototype, 'of').mock, mock.method(ListLabels.prototype, 'column').mock];
+  const spies = [mock.method(ListLabels.prototype, 'of').mock, mock.method(HeadIndex.prototype, 'valuesOf').mock];
   const counts = (): number[] => spies.map((spy) => spy.callCount());
   await inSession(world, (session) =>
     answerDigests(reader, session, { ...allPods, sliceMs: timeMs }, segments(), control),

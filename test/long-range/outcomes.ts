@@ -10,10 +10,10 @@ import {
   type QueryResult,
   type RangeQuery,
 } from '../../src/promql/index.ts';
-import { HistogramsKernel } from '../../src/wasm/index.ts';
-import { loadTestModule } from '../fixtures/wasm/modules.ts';
+import { engineKernels } from '../../src/wasm/index.ts';
+import { loadTestModules } from '../fixtures/wasm/modules.ts';
 
-const growthKernel = new HistogramsKernel(loadTestModule('histograms'));
+const kernels = engineKernels(loadTestModules());
 
 /** Selects once, reads every sample, and uses no kernel. */
 export const reference: EngineOptions = { stretchMs: Infinity, usesRollups: false };
@@ -22,7 +22,7 @@ export type WithView = (ask: (view: Queryable) => Promise<QueryResult>) => Promi
 
 /** The result without its statistics, or that the query is wrong. Of several errors, stretches may find another one first. */
 export async function outcome(viewed: WithView, options: EngineOptions, query: InstantQuery | RangeQuery) {
-  const engine = new PromqlEngine(options === reference ? options : { growthKernel, ...options });
+  const engine = new PromqlEngine(options === reference ? options : { kernels, ...options });
   const control = new LimitedQueryControl();
   try {
     const { value, warnings, infos } = await viewed((view) =>

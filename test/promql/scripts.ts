@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { present } from '../../src/base/index.ts';
 import { PromqlEngine } from '../../src/promql/index.ts';
-import { HistogramsKernel } from '../../src/wasm/index.ts';
-import { loadTestModule } from '../fixtures/wasm/modules.ts';
+import { engineKernels } from '../../src/wasm/index.ts';
+import { loadTestModules } from '../fixtures/wasm/modules.ts';
 import { promqlScripts } from '../support/promql-scripts.ts';
 import { runScript, type ScriptStorage } from './runner.ts';
 
@@ -14,7 +14,7 @@ export const scriptFiles = [...promqlScripts.keys()];
 // The scripts are written for Prometheus's test engine, which removes metric names at the end of a query.
 const engine = new PromqlEngine({
   delayedNameRemoval: true,
-  growthKernel: new HistogramsKernel(loadTestModule('histograms')),
+  kernels: engineKernels(loadTestModules()),
 });
 
 /** Every case of the script must hold. */

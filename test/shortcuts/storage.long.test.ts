@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gib, mib, minuteMs, SeededRandom } from '../../src/base/index.ts';
-import { type ListFacts, Matcher, type Tenants } from '../../src/model/index.ts';
+import { ListFacts, Matcher, type Tenants } from '../../src/model/index.ts';
 import { createInlineChannel } from '../../src/ports/index.ts';
 import { LimitedQueryControl, PromqlEngine, ReplicaLabels, seriesView } from '../../src/promql/index.ts';
 import { planMemory } from '../../src/server/memory-plan.ts';
@@ -37,7 +37,7 @@ class ForgetfulCache extends SeriesListCache {
 /** Keeps no list, and gives none facts. */
 class NoCache extends SeriesListCache {
   override add(...[, found]: Parameters<SeriesListCache['add']>): CachedList {
-    return { ...found, id: 0, facts: undefined as unknown as ListFacts };
+    return { ...found, id: 0, facts: new ListFacts(), known: { columns: new Map() }, resize() {} };
   }
 }
 

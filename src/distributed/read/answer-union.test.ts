@@ -166,8 +166,9 @@ test('series with the same timestamps store them once in a frame, and share thei
     assert.deepEqual(columnOf(buffer), samples);
     return buffer.timestampsKey;
   });
-  assert(keys[0]);
-  assert.equal(new Set(keys).size, 1);
+  // A column gets its key when a second series has it.
+  assert(keys[1]);
+  assert.equal(new Set(keys.slice(1)).size, 1);
 });
 
 test('a long series continues in the next frames', () => {

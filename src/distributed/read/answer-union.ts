@@ -25,7 +25,7 @@ interface Piece {
   readonly values: Float64Array;
   /** Histograms or exemplars of the samples. Undefined for floats. */
   readonly bodies: readonly Uint8Array[] | undefined;
-  /** Columns with the same key are equal. The key of a frame's column is computed only once. */
+  /** Columns with the same key are equal. The key of a frame's column is kept once it has one. */
   readonly key: () => object | undefined;
 }
 
@@ -109,7 +109,7 @@ export class AnswerUnion {
 
   #piece({ timestampsMs, values, bodies, timestampsAt }: FrameEntry, keys: Map<number, object | undefined>): Piece {
     const key = (): object | undefined => {
-      if (!keys.has(timestampsAt)) keys.set(timestampsAt, this.#keys.ofColumn(timestampsMs, 0, timestampsMs.length));
+      if (!keys.get(timestampsAt)) keys.set(timestampsAt, this.#keys.ofColumn(timestampsMs, 0, timestampsMs.length));
       return keys.get(timestampsAt);
     };
     return { timestampsMs, values, bodies, key };

@@ -1,12 +1,12 @@
 // Evaluates a fragment of another node's query over this node's share, with limits of its own.
 import type { Clock } from '../../ports/index.ts';
-import { evaluateFragment, type GrowthKernel, LimitedQueryControl } from '../../promql/index.ts';
+import { evaluateFragment, type EngineKernels, LimitedQueryControl } from '../../promql/index.ts';
 import type { FragmentEvaluator } from './answer-reader.ts';
 
 /** Other work in this thread waits at most this long for a fragment. */
 const fragmentSliceMs = 10;
 
-export function fragmentEvaluator(clock: Clock, growthKernel?: GrowthKernel): FragmentEvaluator {
+export function fragmentEvaluator(clock: Clock, kernels?: EngineKernels): FragmentEvaluator {
   return (encoded, range, session, control, timeMsMax) => {
     const endMs = clock.monotonicMs() + timeMsMax;
     const limits = new LimitedQueryControl({ state: () => (clock.monotonicMs() > endMs ? 'timeout' : 'run') });
@@ -28,6 +28,6 @@ export function fragmentEvaluator(clock: Clock, growthKernel?: GrowthKernel): Fr
         }),
       );
     };
-    return evaluateFragment(encoded, range, session, limited, { pause, growthKernel });
+    return evaluateFragment(encoded, range, session, limited, { pause, kernels });
   };
 }

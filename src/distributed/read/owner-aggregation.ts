@@ -8,7 +8,7 @@ import {
   evaluateFragment,
   type FragmentAnswer,
   type FragmentRequest,
-  type GrowthKernel,
+  type EngineKernels,
   inBatches,
   type QueryControl,
   type Selection,
@@ -49,7 +49,7 @@ export function isWorthAgreeing(seriesCount: number, { startMs, endMs }: TimeRan
 export interface AggregationHost {
   readonly reads: QueryReads;
   readonly reader: Reader;
-  readonly growthKernel: GrowthKernel | undefined;
+  readonly kernels: EngineKernels | undefined;
   /** As in Queryable. */
   estimate(requests: readonly SelectRequest[], control: QueryControl): Promise<number[] | undefined>;
   /** Reads the samples of some partitions from the cluster. */
@@ -214,7 +214,7 @@ export class OwnerAggregation {
   #evaluate(encoded: Uint8Array, range: ClosedRange, share: StoredShare, control: QueryControl): Promise<Uint8Array> {
     // The samples of all nodes are counted later, when the fragments are combined.
     const uncounted = Object.assign(new CountedControl(control), { addSamples: () => {}, countRead: () => {} });
-    return evaluateFragment(encoded, range, share, uncounted, { growthKernel: this.#host.growthKernel });
+    return evaluateFragment(encoded, range, share, uncounted, { kernels: this.#host.kernels });
   }
 }
 

@@ -4,7 +4,7 @@ import { errorMessage, hasCode, sortChecked, utf8Text } from '../../base/index.t
 import { compareUtf8, Labels, type ReadSegment } from '../../model/index.ts';
 import {
   CountedControl,
-  type GrowthKernel,
+  type EngineKernels,
   type FragmentAnswer,
   type FragmentRequest,
   type LabelRequest,
@@ -27,7 +27,7 @@ import { encodeWanted, type WantedLabels } from './wanted.ts';
 type OwnTexts = (share: SegmentSession, control: QueryControl) => Promise<string[]>;
 
 export interface ClusterSessionOptions extends QueryReadsOptions {
-  readonly growthKernel?: GrowthKernel;
+  readonly kernels?: EngineKernels;
 }
 
 export class ClusterSession implements Queryable {
@@ -48,7 +48,7 @@ export class ClusterSession implements Queryable {
     this.#aggregation = new OwnerAggregation({
       reads: this.#reads,
       reader: options.reader,
-      growthKernel: options.growthKernel,
+      kernels: options.kernels,
       estimate: (requests, control) => this.estimate(requests, control),
       select: (requests, control, partitions) => this.#select(requests, control, partitions),
       warn: (warnings) => this.#warn(warnings),

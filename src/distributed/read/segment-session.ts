@@ -65,10 +65,14 @@ export class SegmentSession implements Queryable, StoredShare {
     let fingerprints: Int32Array | undefined;
     const rangesAt = (index: number): readonly TimeRange[] =>
       common ?? this.#ranges.of(partitionAt((fingerprints ??= fingerprintsOf(series)), index));
-    return derivedList(
-      series,
-      series.map((one, index) => new SeriesInRanges(one, rangesAt(index))),
-    );
+    // The selection is clipped to the extent already.
+    const { startMs, endMs } = this.#ranges.extent;
+    const shown = series.map((one, index) => {
+      const ranges = rangesAt(index);
+      const isWhole = ranges[0]?.startMs === startMs && ranges[0].endMs === endMs;
+      return isWhole && !one.readRollups ? one : new SeriesInRanges(one, ranges);
+    });
+    return derivedList(series, shown);
   }
 }
 

@@ -2,7 +2,7 @@
 // equal values, the order of the series and earlier steps of the heap decide. If this could change the result, the engine reads samples
 // instead.
 import { TimbalaError } from '../../base/index.ts';
-import { groupSeries } from '../operators/grouping.ts';
+import { Grouping } from '../operators/grouping.ts';
 import type { SourcedSeries } from '../operators/operator.ts';
 import { forEachStep, type PackedRow, RowsOperator } from '../operators/packed-row.ts';
 import { WorkMeter } from '../operators/work-meter.ts';
@@ -32,8 +32,8 @@ export function demandUntied(
   limits: Float64Array,
   control: QueryControl,
 ): void {
-  const { groups, groupOf } = groupSeries(candidates.series, grouping, without, control);
-  const rowsOf: PackedRow[][] = groups.map(() => []);
+  const { sizes, groupOf } = new Grouping(candidates.series, grouping, without, control);
+  const rowsOf = Array.from(sizes, (): PackedRow[] => []);
   for (const [index, row] of candidates.rows.entries()) rowsOf[groupOf[index] as number]?.push(row);
   const stepsCount = limits.length;
   const work = new WorkMeter(control);

@@ -29,7 +29,7 @@ import { findPushable, type Pushable, stepsWithin } from './pushable.ts';
 import { type Pause, type StoredShare, ShareSeries } from './share-series.ts';
 import { isFolding, namesTakenFrom, severalMetrics, sourcedInput } from './sourced-input.ts';
 
-export interface FragmentOptions extends Pick<Evaluation, 'growthKernel'> {
+export interface FragmentOptions extends Pick<Evaluation, 'kernels'> {
   readonly pause?: Pause;
   /** As in EngineOptions. */
   readonly stretchMs?: number;
@@ -93,12 +93,12 @@ async function aggregate(
   range: ReadRange,
   select: SeriesSelector,
   control: QueryControl,
-  { pause = noPause, stretchMs = stretchMsUsual, growthKernel }: FragmentOptions,
+  { pause = noPause, stretchMs = stretchMsUsual, kernels }: FragmentOptions,
 ): Promise<Uint8Array<ArrayBuffer>> {
   const { first, end } = stepsWithin(pushable.reach, range.fromMs, range.toMs);
   if (first === end) throw new TimbalaError('FRAGMENT_UNKNOWN', 'no step reads in the range alone that was asked for');
   const grid = pushable.grid.slice(first, end);
-  const evaluation = newEvaluation({ lookbackDeltaMs, delayedNameRemoval: false, control, growthKernel });
+  const evaluation = newEvaluation({ lookbackDeltaMs, delayedNameRemoval: false, control, kernels });
   const { annotations, stats } = evaluation;
   const partials = new JoinedPartials(control);
   const sums = new HistogramSums(control);
@@ -170,7 +170,7 @@ async function partialsOf(
     for (const index of input.series.keys()) {
       to.add(index);
       const paused = pause();
-      if (paused) await paused;
+      if (paused) await paused.then(() => evaluation.control.check());
     }
   };
   if (isFolding(operator)) {

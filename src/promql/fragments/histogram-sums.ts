@@ -12,7 +12,7 @@ import {
   HistogramTotal,
   withoutEmptyBuckets,
 } from '../histograms/index.ts';
-import { type Grouping, groupSeries } from '../operators/grouping.ts';
+import { Grouping } from '../operators/grouping.ts';
 import type { SourcedSeries, VectorOperator } from '../operators/operator.ts';
 import { stepEntryBytes, unpackHistograms } from '../operators/histogram-steps.ts';
 import { stepsIn } from '../operators/runs.ts';
@@ -155,8 +155,8 @@ export class HistogramSums {
         input.read(index, row);
         if (!row.histograms) return;
         if (operator !== 'sum' && operator !== 'avg') throw inexact(`k decides if ${operator} tells of histograms`);
-        grouped ??= groupSeries(input.series, grouping, without, this.#control);
-        const labels = grouped.groups[grouped.groupOf[index] as number] as Labels;
+        grouped ??= new Grouping(input.series, grouping, without, this.#control);
+        const labels = grouped.labelsOf(grouped.groupOf[index] as number);
         const partials = new Map<number, HistogramPartial>();
         row.histograms.forEach((histogram, step) => {
           if (histogram) partials.set(firstStep + step, { histogram, termsCount: 1, hints: bitOf(histogram.hint) });

@@ -14,6 +14,7 @@ import {
   type SampleBuffer,
   someHave,
   sortedList,
+  valueIn,
   valueKindLabel,
 } from '../../model/index.ts';
 import { samplesOf, uniteKinds } from '../kinds/united-kinds.ts';
@@ -71,9 +72,8 @@ export class ShareSeries {
   }
 
   #onlyVariantOf(stored: readonly SelectedSeries[]): Labels | undefined {
-    const kindAt = columnOf(stored, valueKindLabel);
-    const areFloats = kindAt(0) === '';
-    const isMixed = stored.some((_, index) => (kindAt(index) === '') !== areFloats);
+    const kinds = columnOf(stored, valueKindLabel)?.numbers ?? new Int32Array();
+    const isMixed = kinds.includes(0) && kinds.some((number) => number > 0);
     return isMixed || someHave(stored, this.#replica?.names ?? [])
       ? undefined
       : this.#variantOf(stored[0] as SelectedSeries);
@@ -95,9 +95,9 @@ export class ShareSeries {
   async #leading(stored: readonly SelectedSeries[], leads: Leads, pause: Pause): Promise<SelectedSeries[]> {
     const listed = new Map<bigint, Labels | 'none'>(leads.leadless.map((id) => [id, 'none']));
     for (const { variant, ids } of leads.others) for (const id of ids) listed.set(id, variant);
-    const columns = this.#hidden.map((name) => ({ name, valueAt: columnOf(stored, name) }));
+    const columns = this.#hidden.map((name) => ({ name, column: columnOf(stored, name) }));
     const isOf = (lead: Labels, index: number): boolean =>
-      columns.every(({ name, valueAt }) => valueAt(index) === lead.get(name));
+      columns.every(({ name, column }) => valueIn(column, index) === lead.get(name));
     // Without exceptions, the choice depends only on labels, and can be kept.
     if (listed.size === 0) {
       const step = `led by ${leads.usual.key()} of ${this.#hidden.join()}`;

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { compileRegex, Labels } from '../../model/index.ts';
-import { floatFunctions, KahanSum, labelReplace, naturalCompare, smoothingProblem } from './index.ts';
+import { compileRegex } from '../../model/index.ts';
+import { floatFunctions, KahanSum, naturalCompare, replacedValue, smoothingProblem } from './index.ts';
 import { maxOf, minOf } from './math/index.ts';
 import { functionSignatures } from '../parse/signatures.ts';
 
@@ -92,24 +92,16 @@ test('dates beyond 64-bit seconds equal those of Go', () => {
 });
 
 test('label_replace replaces references to groups', () => {
-  const replaced = (replacement: string, regex: string, value = 'a-42'): string => {
-    const labels = Labels.of({ source: value, kept: 'x' });
-    return labelReplace(labels, 'target', replacement, 'source', compileRegex(`^(?s:${regex})$`)).get('target');
-  };
+  const replaced = (replacement: string, regex: string, value = 'a-42'): string | null =>
+    replacedValue(value, replacement, compileRegex(`^(?s:${regex})$`));
   assert.equal(replaced('$2/${1}', '(.*)-(.*)'), '42/a');
   assert.equal(replaced('$1x', '(.*)-.*'), '');
   assert.equal(replaced('${1}x$$', '(.*)-.*'), 'ax$');
   assert.equal(replaced('$name', '(?P<name>.*)-.*'), 'a');
   assert.equal(replaced('$9|$', '.*'), '|$');
-  assert.equal(replaced('new', 'nothing'), '');
+  assert.equal(replaced('new', 'nothing'), null);
   assert.equal(replaced('$1', '(a)|(b)', 'b'), '');
   assert.equal(replaced('$2', '(a)|(b)', 'b'), 'b');
-});
-
-test('label_replace removes a label that becomes empty and leaves labels alone that do not match', () => {
-  const labels = Labels.of({ a: '1', b: '2' });
-  assert.deepEqual(labelReplace(labels, 'a', '', 'b', compileRegex('^(?s:2)$')).toObject(), { b: '2' });
-  assert.equal(labelReplace(labels, 'a', 'x', 'b', compileRegex('^(?s:3)$')), labels);
 });
 
 test('numbers in labels sort by value', () => {

@@ -1,26 +1,19 @@
 // The functions that change or order label sets: label_replace and sort_by_label.
 import type { RE2JS } from 're2js';
-import { compareUtf8, type Labels } from '../../model/index.ts';
+import { compareUtf8 } from '../../model/index.ts';
 
 /**
- * label_replace: where `regex` (compiled from `^(?s:…)$`) matches the label `source`, the label `destination` is set to
- * `replacement`, in which $1, ${1}, $name and ${name} stand for groups. An empty result removes the label.
+ * label_replace: if `regex` (compiled from `^(?s:…)$`) matches `value`, returns `replacement`, in which $1, ${1}, $name and ${name} stand
+ * for groups. Otherwise it returns null.
  */
-export function labelReplace(
-  labels: Labels,
-  destination: string,
-  replacement: string,
-  source: string,
-  regex: RE2JS,
-): Labels {
-  const matcher = regex.matcher(labels.get(source));
-  if (!matcher.find()) return labels;
+export function replacedValue(value: string, replacement: string, regex: RE2JS): string | null {
+  const matcher = regex.matcher(value);
+  if (!matcher.find()) return null;
   const names = regex.namedGroups();
-  const expanded = expandTemplate(replacement, (name) => {
+  return expandTemplate(replacement, (name) => {
     const index = /^[0-9]+$/.test(name) ? Number(name) : names[name];
     return index === undefined || index > matcher.groupCount() ? '' : (matcher.group(index) ?? '');
   });
-  return labels.with(destination, expanded);
 }
 
 /** As Go's Regexp.Expand: `$name` takes as many letters, digits and underscores as it can; `$$` is a dollar. */

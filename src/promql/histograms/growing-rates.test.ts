@@ -4,11 +4,12 @@ import { test } from 'node:test';
 import { testRandom } from '../../../test/support/seeds.ts';
 import { SeededRandom } from '../../base/index.ts';
 import { type Buckets, decodeHistogram, encodeHistogram, Labels, type NativeHistogram } from '../../model/index.ts';
-import { HistogramsKernel } from '../../wasm/index.ts';
-import { loadTestModule } from '../../../test/fixtures/wasm/modules.ts';
+import { engineKernels, HistogramsKernel } from '../../wasm/index.ts';
+import { loadTestModule, loadTestModules } from '../../../test/fixtures/wasm/modules.ts';
 import { PromqlEngine } from '../engine.ts';
 import { MemoryQueryable } from '../memory-queryable.ts';
 import { LimitedQueryControl } from '../query-control.ts';
+import type { GrowthKernel } from './growing-rates.ts';
 
 const kernel = new HistogramsKernel(loadTestModule('histograms'));
 
@@ -68,15 +69,14 @@ function seriesOf(random: SeededRandom): Uint8Array[] {
 test('rate and increase of histograms are the same with the kernel', async () => {
   const random = testRandom();
   const verdicts: boolean[] = [];
-  const fast = new PromqlEngine({
-    growthKernel: {
-      haveOnlyGrown(encoded) {
-        verdicts.push(kernel.haveOnlyGrown(encoded));
-        return verdicts.at(-1) as boolean;
-      },
-      subtract: (last, first) => kernel.subtract(last, first),
+  const growth: GrowthKernel = {
+    haveOnlyGrown(encoded) {
+      verdicts.push(kernel.haveOnlyGrown(encoded));
+      return verdicts.at(-1) as boolean;
     },
-  });
+    subtract: (last, first) => kernel.subtract(last, first),
+  };
+  const fast = new PromqlEngine({ kernels: { ...engineKernels(loadTestModules()), growth } });
   for (let round = 0; round < 150; round++) {
     const queryable = new MemoryQueryable();
     for (const name of ['a', 'b', 'c']) {

@@ -9,7 +9,6 @@ import {
   throttled,
 } from '../../base/index.ts';
 import {
-  derivedList,
   factOf,
   isCompanion,
   kindOf,
@@ -20,6 +19,7 @@ import {
   RollupUniter,
   SampleBuffer,
   someHave,
+  unitedList,
   valueKindLabel,
 } from '../../model/index.ts';
 import type {
@@ -264,7 +264,11 @@ export function uniteKinds(series: readonly SelectedSeries[], onLack: OnLack, ch
     ({ floats, histograms, starts }) =>
       new SeriesOfKinds({ floats: at(floats), histograms: at(histograms), starts: at(starts) }, reading),
   );
-  return derivedList(series, united, 'kinds');
+  const memberOf = (index: number): number => {
+    const { floats, histograms, starts } = found[index] as Kinds<number>;
+    return (floats ?? histograms ?? starts) as number;
+  };
+  return unitedList(series, united, { step: 'kinds', names: [valueKindLabel], memberOf });
 }
 
 function read(

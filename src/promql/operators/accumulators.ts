@@ -3,7 +3,7 @@
 import type { QueryControl } from '../queryable.ts';
 import type { Fold, Slots } from './folds.ts';
 import { Row } from './operator.ts';
-import { floatRunsOf } from './packed-row.ts';
+import { floatRunsOf, type PackedRow, RowPacker, unpack } from './packed-row.ts';
 import { copyValues, gather, type StepRuns } from './runs.ts';
 import { GroupTiles, type Tile } from './tiles.ts';
 
@@ -132,6 +132,39 @@ export class FoldAccumulator implements Accumulator {
       return gather(runs, row.values);
     });
     return { runs, columns: [...columns, ...counts] };
+  }
+}
+
+/**
+ * For operators whose result for a single series is its row. Rules often aggregate only to drop labels, so most of their groups have one
+ * series. Such a group keeps the row, and all others go to `rest`.
+ */
+export class LoneRowAccumulator implements Accumulator {
+  readonly #sizes: Int32Array;
+  readonly #rest: Accumulator;
+  readonly #isSum: boolean;
+  readonly #packer: RowPacker;
+  readonly #rows: (PackedRow | undefined)[];
+
+  /** `sizes`: the number of series of each group. `isSum`: the operator adds a compensation, which turns −0 into 0. */
+  constructor(sizes: Int32Array, rest: Accumulator, isSum: boolean, control: QueryControl) {
+    this.#sizes = sizes;
+    this.#rest = rest;
+    this.#isSum = isSum;
+    this.#packer = new RowPacker(control);
+    this.#rows = Array<PackedRow | undefined>(sizes.length);
+  }
+
+  add(group: number, row: Row): void {
+    if (this.#sizes[group] !== 1) return this.#rest.add(group, row);
+    const { values } = (this.#rows[group] = this.#packer.pack(row));
+    if (this.#isSum) for (let i = 0; i < values.length; i++) values[i] = (values[i] as number) + 0;
+  }
+
+  read(group: number, into: Row): void {
+    const kept = this.#rows[group];
+    if (kept) unpack(kept, into);
+    else this.#rest.read(group, into);
   }
 }
 

@@ -19,7 +19,7 @@ import { LimitRatioOperator } from './limit-ratio.ts';
 import { Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
 import { selectK } from './select-k.ts';
-import { isLabelName, mergeDuplicates } from './series-naming.ts';
+import { isLabelName, mergeDuplicates, noteDistinct } from './series-naming.ts';
 import { SetOperationOperator } from './set-operations.ts';
 import { StepInvariantOperator } from './step-invariant.ts';
 import { VectorMatchingOperator } from './vector-matching.ts';
@@ -43,6 +43,8 @@ export function buildVector(node: PlanNode, grid: Grid, context: BuildContext): 
 
 function buildUnwatched(node: PlanNode, grid: Grid, context: BuildContext): VectorOperator {
   const operator = buildUncounted(node, grid, context);
+  // Each kind of node merges its duplicates, or makes none.
+  noteDistinct(operator.series);
   context.evaluation.control.addBytes(seriesBytes * operator.series.length);
   // Loops that read series rely on this check: rows that an operator has kept do not come from the storage, which has its own.
   const work = new WorkMeter(context.evaluation.control);

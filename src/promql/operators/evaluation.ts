@@ -4,15 +4,21 @@ import { Explanation } from '../explanation.ts';
 import type { GrowthKernel } from '../histograms/index.ts';
 import type { QueryControl } from '../queryable.ts';
 import type { QueryStats } from '../result.ts';
+import type { RowKernel } from './kernel-rows.ts';
 import { LoadedSeries } from './loaded-series.ts';
+
+/** They make some functions faster, with the same results. */
+export interface EngineKernels {
+  readonly growth: GrowthKernel;
+  readonly rows: RowKernel;
+}
 
 export interface Evaluation {
   readonly lookbackDeltaMs: number;
   readonly delayedNameRemoval: boolean;
   /** True: start timestamps of samples show when a counter was reset. */
   readonly usesStartTimestamps: boolean;
-  /** Makes `rate` of histograms faster, with the same results. */
-  readonly growthKernel?: GrowthKernel | undefined;
+  readonly kernels?: EngineKernels | undefined;
   readonly control: QueryControl;
   readonly annotations: Annotations;
   readonly stats: QueryStats;
@@ -25,7 +31,7 @@ export interface Evaluation {
 
 /** `explain`: the text of the query and a monotonic clock, if the result must have an explanation. */
 export function newEvaluation(
-  of: Pick<Evaluation, 'lookbackDeltaMs' | 'delayedNameRemoval' | 'control' | 'growthKernel'> &
+  of: Pick<Evaluation, 'lookbackDeltaMs' | 'delayedNameRemoval' | 'control' | 'kernels'> &
     Partial<Pick<Evaluation, 'usesStartTimestamps'>>,
   explain?: { readonly text: string; readonly nowMs: () => number },
 ): Evaluation {

@@ -7,7 +7,7 @@ import { executionError } from './errors.ts';
 import { LabelSubset } from './label-subset.ts';
 import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
-import { bracedLabels } from './vector-matching.ts';
+import { bracedLabels } from './errors.ts';
 import { WorkMeter } from './work-meter.ts';
 
 /** Two series of one metric whose newest samples have the same timestamp, which is an error. */

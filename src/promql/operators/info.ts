@@ -11,7 +11,7 @@ import { InstantSelectorOperator } from './instant-selector.ts';
 import { metadataLabels } from './label-subset.ts';
 import { type OutputSeries, readForEffects, Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
-import { bracedLabels } from './vector-matching.ts';
+import { bracedLabels } from './errors.ts';
 import { checking } from './work-meter.ts';
 
 /** `node` must have the arguments that plan/info-selector.ts makes. */
@@ -95,8 +95,8 @@ class InfoOperator implements VectorOperator {
     const targets = new InfoTargets(infos, stepsCount, evaluation);
     this.series = input.series.flatMap(checking(evaluation.control, (_, index) => this.#resultsOf(index, targets)));
     if (this.#failure) throw executionError(this.#failure.text);
-    const needed = new Set(this.series.map(({ inputIndex }) => inputIndex));
-    readForEffects(input, (index) => needed.has(index), this.#row);
+    const needed = this.series.map(({ inputIndex }) => inputIndex);
+    readForEffects(input, needed, this.#row);
   }
 
   read(index: number, row: Row): void {

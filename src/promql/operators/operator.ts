@@ -143,7 +143,9 @@ export class Row {
 }
 
 /** Reads the series that no result needs, if reading them may add annotations. */
-export function readForEffects(operator: VectorOperator, isNeeded: (index: number) => boolean, row: Row): void {
+export function readForEffects(operator: VectorOperator, needed: readonly number[], row: Row): void {
   if (!operator.hasEffects) return;
-  for (const index of operator.series.keys()) if (!isNeeded(index)) operator.read(index, row);
+  const isNeeded = new Uint8Array(operator.series.length);
+  for (const index of needed) isNeeded[index] = 1;
+  for (const index of operator.series.keys()) if (isNeeded[index] === 0) operator.read(index, row);
 }

@@ -43,6 +43,35 @@ export function pack(row: Row, control: QueryControl): PackedRow {
   return { runs, values: gather(runs, row.values), histograms };
 }
 
+/** The values of a slab. Slabs grow up to this size, so that a few rows need little memory. */
+const slabValuesMax = 16_384;
+
+/** Like `pack`, for many rows that are kept equally long. They share slabs, because a buffer for each costs more than to fill it. */
+export class RowPacker {
+  readonly #control: QueryControl;
+  #slab = new Float64Array();
+  #next = 0;
+
+  constructor(control: QueryControl) {
+    this.#control = control;
+  }
+
+  pack(row: Row): PackedRow {
+    const count = row.presentCount;
+    if (row.histograms || 8 * count > slabValuesMax) return pack(row, this.#control);
+    if (this.#next + count > this.#slab.length) {
+      const length = Math.min(slabValuesMax, 2 * this.#slab.length + count);
+      this.#control.addBytes(8 * length);
+      this.#slab = new Float64Array(length);
+      this.#next = 0;
+    }
+    const runs = floatRunsOf(row);
+    this.#control.addBytes(runsBytes(runs));
+    const values = this.#slab.subarray(this.#next, (this.#next += count));
+    return { runs, values: gather(runs, row.values, values), histograms: undefined };
+  }
+}
+
 /** Replaces the contents of `into`. */
 export function unpack({ runs, values, histograms }: PackedRow, into: Row): void {
   scatter(runs, values, into.values);

@@ -9,7 +9,7 @@ import { readEncoded } from './instant-selector.ts';
 import type { SeriesHistograms } from './loaded-series.ts';
 import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
-import { outputsOf } from './series-naming.ts';
+import { noteDistinct } from './series-naming.ts';
 import { addStarts } from './start-timestamps.ts';
 
 export interface RangeSource {
@@ -38,7 +38,7 @@ export class SelectorSource implements RangeSource {
 
   /** `withStarts`: also read the start timestamps. */
   constructor(node: SelectorNode, selection: Selection, evaluation: Evaluation, withStarts = false) {
-    this.series = outputsOf(selection.series);
+    this.series = noteDistinct(selection.series);
     this.#node = node;
     this.#selection = selection;
     this.#evaluation = evaluation;

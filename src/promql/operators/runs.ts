@@ -97,8 +97,11 @@ export function markRuns(runs: StepRuns, mark: 0 | 1, into: Uint8Array): void {
 }
 
 /** The values at the steps of `runs`, one after the other. */
-export function gather(runs: StepRuns, byStep: Float64Array): Float64Array {
-  const packed = new Float64Array(stepsCountOf(runs));
+export function gather(
+  runs: StepRuns,
+  byStep: Float64Array,
+  packed: Float64Array = new Float64Array(stepsCountOf(runs)),
+): Float64Array {
   let at = 0;
   forEachRun(runs, (first, end) => {
     copyValues(byStep, first, packed, at, end - first);
@@ -117,8 +120,8 @@ export function scatter(runs: StepRuns, packed: Float64Array, byStep: Float64Arr
 }
 
 export function copyValues(from: Float64Array, fromAt: number, to: Float64Array, toAt: number, count: number): void {
-  if (count >= longRunSteps) to.set(from.subarray(fromAt, fromAt + count), toAt);
-  else for (let i = 0; i < count; i++) to[toAt + i] = from[fromAt + i] as number;
+  if (count < longRunSteps) for (let i = 0; i < count; i++) to[toAt + i] = from[fromAt + i] as number;
+  else to.set(count === from.length ? from : from.subarray(fromAt, fromAt + count), toAt);
 }
 
 export function concatenated(arrays: readonly Float64Array[]): Float64Array {

@@ -1,5 +1,6 @@
 // The set operators `and`, `or` and `unless`. At each step, they keep or drop a series of one side, depending on whether the other side has
 // a value with the same signature. They never change values.
+import { listAt } from '../../model/index.ts';
 import type { VectorMatching } from '../parse/ast.ts';
 import type { BinaryNode } from '../plan/plan-node.ts';
 import { keepWhere } from './binary-combine.ts';
@@ -9,6 +10,7 @@ import { type OutputSeries, readForEffects, Row, type VectorOperator } from './o
 import type { Evaluation } from './evaluation.ts';
 import { pack, type PackedRow, pointRunsOf, unpack } from './packed-row.ts';
 import { markRuns, type StepRuns, runsBytes, runsOf, unionOf } from './runs.ts';
+import { noteDistinct } from './series-naming.ts';
 import { checking } from './work-meter.ts';
 
 /** A series of the result. */
@@ -67,8 +69,14 @@ export class SetOperationOperator implements VectorOperator {
     kept.sort(checking(control, (a, b) => (a.side === b.side ? a.index - b.index : a.side === left ? -1 : 1)));
     this.#kept = kept;
     this.hasEffects = left.hasEffects || right.hasEffects;
-    readUnneeded(kept, { left, right }, stepsCount);
-    this.series = kept.map(({ side, index }) => side.series[index] as OutputSeries);
+    const [ofLeft, ofRight] = [indexesOf(kept, left), indexesOf(kept, right)];
+    // Some of the others have been read for a mask already, but annotations are deduplicated.
+    readForEffects(left, ofLeft, row);
+    readForEffects(right, ofRight, row);
+    this.series =
+      ofRight.length === 0
+        ? noteDistinct(listAt(left.series, ofLeft))
+        : kept.map(({ side, index }) => side.series[index] as OutputSeries);
   }
 
   read(index: number, row: Row): void {
@@ -82,18 +90,8 @@ export class SetOperationOperator implements VectorOperator {
   }
 }
 
-/**
- * Reads the series that are not in the result, for their annotations. Some have been read for a mask already; annotations are deduplicated.
- */
-function readUnneeded(
-  kept: readonly Kept[],
-  sides: { left: VectorOperator; right: VectorOperator },
-  stepsCount: number,
-): void {
-  for (const side of [sides.left, sides.right]) {
-    const needed = new Set(kept.filter((each) => each.side === side).map(({ index }) => index));
-    readForEffects(side, (index) => needed.has(index), new Row(stepsCount));
-  }
+function indexesOf(kept: readonly Kept[], side: VectorOperator): number[] {
+  return kept.filter((each) => each.side === side).map(({ index }) => index);
 }
 
 /** The steps at which any of these series has a value. Overwrites `row`. */

@@ -7,7 +7,7 @@ import { mergePartials } from '../fragments/partials.ts';
 import { MemoryQueryable } from '../memory-queryable.ts';
 import { ReplicaLabels } from '../pairs/replica-labels.ts';
 import { LimitedQueryControl } from '../query-control.ts';
-import { groupSeries } from './grouping.ts';
+import { Grouping } from './grouping.ts';
 import { joinLabels, replaceLabels } from './label-functions.ts';
 import { matchGroups } from './matching-signature.ts';
 import type { VectorOperator } from './operator.ts';
@@ -26,7 +26,7 @@ const loops: Readonly<Record<string, () => unknown>> = {
   label_replace: () =>
     replaceLabels(input, { destination: 'j', replacement: '$1', source: 'i', pattern: '(.*)' }, 1, control),
   label_join: () => joinLabels(input, { destination: 'j', separator: '', sources: ['i'] }, 1, control),
-  grouping: () => groupSeries(series, ['i'], false, control),
+  grouping: () => new Grouping(series, ['i'], false, control),
   'merging duplicates': () => mergeDuplicates(input, 1, control),
   sort: () => sortByValue(input, true, control),
   sort_by_label: () => sortByLabels(input, ['i'], true, control),

@@ -6,7 +6,6 @@
 import { hourMs } from '../../base/index.ts';
 import {
   bytesOfIndexes,
-  derivedList,
   factOf,
   type Labels,
   matchersFor,
@@ -15,6 +14,7 @@ import {
   RollupUniter,
   type SampleBuffer,
   someHave,
+  unitedList,
 } from '../../model/index.ts';
 import type { Hints } from '../known-selectors.ts';
 import { sampleBytes } from '../operators/loaded-series.ts';
@@ -208,8 +208,8 @@ function pairsOf(series: readonly SelectedSeries[], reading: PairReading, contro
       .map(({ copies }) => copies.map(({ index }) => index));
   const selected = widened(asked, neighbourMs);
   const copyAt = (index: number): SelectedSeries => series[index] as SelectedSeries;
-  const pairs = factOf(series, key, group, bytesOfIndexes).map(
-    (indexes) => new Pair(indexes.map(copyAt), selected, reading),
-  );
-  return derivedList(series, pairs, key);
+  const groups = factOf(series, key, group, bytesOfIndexes);
+  const pairs = groups.map((indexes) => new Pair(indexes.map(copyAt), selected, reading));
+  const memberOf = (index: number): number => groups[index]?.[0] as number;
+  return unitedList(series, pairs, { step: key, names: replica.names, memberOf });
 }

@@ -15,6 +15,7 @@ import {
   type RollupField,
   type Rollups,
   type SampleBuffer,
+  type SamplesNeed,
   sortedList,
   tenantLabel,
   type Tenants,
@@ -42,8 +43,8 @@ class ShownSeries implements SelectedSeries {
     return withoutTenant(this.#stored.labels);
   }
 
-  read(into: SampleBuffer, range?: TimeRange): void {
-    this.#stored.read(into, range);
+  read(into: SampleBuffer, range?: TimeRange, need?: SamplesNeed): void {
+    this.#stored.read(into, range, need);
   }
 
   readRollups(into: Rollups, field: RollupField): void {
@@ -83,8 +84,7 @@ function shownSeries(stored: readonly SelectedSeries[], check: Check): SelectedS
 function keepsOrder(stored: readonly SelectedSeries[]): boolean {
   const later = stored[0]?.labels.entries().find(([name]) => name > tenantLabel);
   if (!later) return false;
-  const column = columnOf(stored, later[0]);
-  return stored.every((_, index) => column(index) !== '');
+  return columnOf(stored, later[0])?.numbers.includes(0) === false;
 }
 
 /** All that the view reads, except fragments: their request names its tenants. */

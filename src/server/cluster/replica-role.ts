@@ -2,7 +2,7 @@
 // evaluates the query of a client, so other nodes never wait for one.
 import { serveReplicaReader } from '../../distributed/index.ts';
 import { readerForReplica } from '../../distributed/read/index.ts';
-import { HistogramsKernel } from '../../wasm/index.ts';
+import { engineKernels } from '../../wasm/index.ts';
 import { QueryMemory } from '../query/memory.ts';
 import { openRoleReader } from '../storage/role-reader.ts';
 import type { RoleContext, StorageStart } from '../role.ts';
@@ -15,6 +15,6 @@ export async function startReplicaRole(role: RoleContext): Promise<void> {
   const shared = new QueryMemory(role);
   serveReplicaReader(
     role.channel,
-    readerForReplica(reader, role.ports.clock, new HistogramsKernel(modules.histograms), () => shared.forAnswer('all')),
+    readerForReplica(reader, role.ports.clock, engineKernels(modules), () => shared.forAnswer('all')),
   );
 }

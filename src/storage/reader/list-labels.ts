@@ -1,35 +1,39 @@
 // The labels of a list for one query. They are read only when the query asks for them, and each series from its last source: the head, if
-// that has it. The reads check the query's control, so that any loop over the labels of a selection ends with its query.
+// that has it. What was read stays with the cached list. The reads check the query's control and count their memory in it, so that any
+// loop over the labels of a selection ends with its query.
 import { throttled } from '../../base/index.ts';
-import type { LabelColumn, Labels, ListColumns } from '../../model/index.ts';
-import { labelsBytesUsual, longTextBytes, longValueBytes } from '../label-memory.ts';
-import type { CachedList, ReadLabels, SeriesListCache } from './series-list-cache.ts';
-import type { SeriesPlaces } from './series-list.ts';
+import {
+  addNames,
+  type LabelColumn,
+  type Labels,
+  LabelValues,
+  type ListColumns,
+  type Matcher,
+  readColumn,
+  type ValueReader,
+} from '../../model/index.ts';
+import { labelsBytesUsual, longTextBytes, selectedBytes } from '../label-memory.ts';
+import type { CachedList, KnownLabels, ReadLabels, SeriesListCache } from './series-list-cache.ts';
+import { lastIndexOf, lastSourceOf, type SeriesPlaces } from './series-list.ts';
 import type { Source } from './sources.ts';
 import type { ReadControl } from './view.ts';
 
 export const fingerprintBytes = 16;
+const fingerprintWords = fingerprintBytes / 4;
 
 interface ListLabelsOptions {
   readonly cache: SeriesListCache;
   readonly list: CachedList;
+  /** All series of the list match them. */
+  readonly matchers: readonly Matcher[];
   readonly sources: readonly Source[];
   readonly control: ReadControl;
-  /** True if this query has made the list, and has then counted the usual memory of all its labels. */
-  readonly isNew: boolean;
 }
-
-/** The number of the source in which the labels of a series are read. */
-export const lastSourceOf = ({ firstPlace, placeSource }: SeriesPlaces, series: number): number =>
-  placeSource[(firstPlace[series + 1] as number) - 1] as number;
-
-/** The index of the series in that source. */
-export const lastIndexOf = ({ firstPlace, placeIndex }: SeriesPlaces, series: number): number =>
-  placeIndex[(firstPlace[series + 1] as number) - 1] as number;
 
 export class ListLabels implements ListColumns {
   readonly #options: ListLabelsOptions;
   readonly #places: SeriesPlaces;
+  readonly #known: KnownLabels;
   readonly #count: number;
   readonly #tick = throttled(() => this.#options.control.check());
   #read: ReadLabels | undefined;
@@ -37,8 +41,9 @@ export class ListLabels implements ListColumns {
   constructor(options: ListLabelsOptions) {
     this.#options = options;
     this.#places = options.list.places;
+    this.#known = options.list.known;
     this.#count = this.#places.firstPlace.length - 1;
-    this.#read = options.isNew ? undefined : options.cache.labelsOf(options.list);
+    this.#read = options.cache.labelsOf(options.list);
   }
 
   of(series: number): Labels {
@@ -47,17 +52,20 @@ export class ListLabels implements ListColumns {
   }
 
   #decode(series: number): Labels {
-    const { cache, list, control, isNew } = this.#options;
+    const { cache, list, control } = this.#options;
     const count = this.#count;
     const read = this.#read ?? { bySeries: Array<Labels>(count), bytes: labelsBytesUsual * count };
-    const labels = this.#sourceOf(series).labels(lastIndexOf(this.#places, series));
+    const labels = this.#storedLabels(series);
     const textBytes = longTextBytes(labels, read.bySeries[series - 1]);
-    const bytes = textBytes + (isNew ? 0 : labelsBytesUsual);
-    if (bytes > 0) control.addBytes(bytes);
+    control.addBytes(labelsBytesUsual - selectedBytes + textBytes);
     read.bySeries[series] = labels;
     read.bytes += textBytes;
     if (!this.#read || textBytes > 0) cache.keepLabels(list, (this.#read = read));
     return labels;
+  }
+
+  #storedLabels(series: number): Labels {
+    return this.#sourceOf(series).labels(lastIndexOf(this.#places, series));
   }
 
   /** A copy of the canonical bytes. */
@@ -66,30 +74,120 @@ export class ListLabels implements ListColumns {
   }
 
   column(name: string): LabelColumn | undefined {
-    const { list, sources, control } = this.#options;
-    // A part without probes is the last source of no series.
-    const columns = sources.map((source, i) => (list.probes[i]?.length === 0 ? undefined : source.column(name)));
-    if (!columns.some(Boolean)) return undefined;
-    let previous = '';
-    return (series) => {
-      this.#tick();
-      const value = columns[lastSourceOf(this.#places, series)]?.(lastIndexOf(this.#places, series)) ?? '';
-      const bytes = longValueBytes(value, previous);
-      if (bytes > 0) control.addBytes(bytes);
-      return (previous = value);
+    const { columns } = this.#known;
+    if (!columns.has(name)) {
+      columns.set(name, this.#readColumn(name));
+      this.#options.list.resize();
+    }
+    return columns.get(name);
+  }
+
+  #readColumn(name: string): LabelColumn | undefined {
+    const { list, control } = this.#options;
+    const valueAt = this.#readerOf(name);
+    if (!valueAt) return undefined;
+    control.addBytes(Int32Array.BYTES_PER_ELEMENT * this.#count);
+    const values = new LabelValues(list.resize);
+    let countedBytes = 0;
+    const countValues = (): void => {
+      if (values.bytes > countedBytes) control.addBytes(values.bytes - countedBytes);
+      countedBytes = values.bytes;
     };
+    const column = readColumn(this.#count, (series) => (this.#tick(), countValues(), valueAt(series)), values);
+    countValues();
+    return column;
+  }
+
+  /** Undefined if no series has the label. */
+  #readerOf(name: string): ValueReader | undefined {
+    const { list, matchers, sources } = this.#options;
+    const fixed = matchers.find((matcher) => matcher.name === name && matcher.operator === '=')?.value;
+    if (fixed !== undefined) return fixed === '' ? undefined : () => fixed;
+    // A part without probes is the last source of no series.
+    const readers = sources.map((source, i) => (list.probes[i]?.length === 0 ? undefined : source.valuesOf(name)));
+    if (!readers.some(Boolean)) return undefined;
+    const [places, decoded] = [this.#places, this.#read?.bySeries];
+    return (series) =>
+      decoded?.[series]?.get(name) ?? readers[lastSourceOf(places, series)]?.(lastIndexOf(places, series)) ?? '';
+  }
+
+  names(): readonly string[] {
+    if (!this.#known.names) {
+      const names = new Set<string>();
+      addNames(names, this.#count, (series) => this.of(series).pairs);
+      this.#known.names = [...names];
+      this.#options.list.resize();
+    }
+    return this.#known.names;
   }
 
   fingerprints(): Int32Array {
-    const all = new Uint8Array(fingerprintBytes * this.#count);
-    for (let series = 0; series < this.#count; series++) {
-      this.#tick();
-      all.set(this.#sourceOf(series).fingerprint(lastIndexOf(this.#places, series)), fingerprintBytes * series);
+    if (!this.#known.fingerprints) {
+      const all = new Int32Array(fingerprintWords * this.#count);
+      this.#readFingerprints(all, this.#places.firstPlace.subarray(1).keys());
+      this.#known.fingerprints = all;
+      this.#options.list.resize();
     }
-    return new Int32Array(all.buffer);
+    return this.#known.fingerprints;
+  }
+
+  #readFingerprints(into: Int32Array, wanted: Iterable<number>): void {
+    const bytes = new Uint8Array(into.buffer);
+    for (const series of wanted) {
+      this.#tick();
+      bytes.set(this.#sourceOf(series).fingerprint(lastIndexOf(this.#places, series)), fingerprintBytes * series);
+    }
+  }
+
+  /**
+   * Takes over what queries have read of the list that was mended into this one, and reads the same of the new series. `origins`: see
+   * MendedList.
+   */
+  inherit({ columns, names, fingerprints }: KnownLabels, read: ReadLabels | undefined, origins: Int32Array): void {
+    const { cache, list } = this.#options;
+    const added: number[] = [];
+    for (let series = origins.indexOf(-1); series >= 0; series = origins.indexOf(-1, series + 1)) added.push(series);
+    const labels = added.map((series) => (this.#tick(), this.#storedLabels(series)));
+    for (const [name, column] of columns) {
+      if (!column && !labels.some((each) => each.has(name))) {
+        this.#known.columns.set(name, undefined);
+        continue;
+      }
+      const values = column?.values ?? new LabelValues(list.resize);
+      const numbers = column ? moved(column.numbers, origins, 1) : new Int32Array(this.#count);
+      for (const [i, series] of added.entries()) numbers[series] = values.numberOf((labels[i] as Labels).get(name));
+      this.#known.columns.set(name, { values, numbers });
+    }
+    if (names) {
+      const all = new Set(names);
+      addNames(all, labels.length, (i) => (labels[i] as Labels).pairs);
+      this.#known.names = [...all];
+    }
+    if (fingerprints) {
+      const all = moved(fingerprints, origins, fingerprintWords);
+      this.#readFingerprints(all, added);
+      this.#known.fingerprints = all;
+    }
+    list.resize();
+    if (!read || this.#count === 0) return;
+    const bySeries = Array<Labels | undefined>(this.#count);
+    for (let series = 0; series < bySeries.length; series++)
+      if (origins[series] !== -1) bySeries[series] = read.bySeries[origins[series] as number];
+    const bytes = read.bytes + labelsBytesUsual * (this.#count - read.bySeries.length);
+    cache.keepLabels(list, (this.#read = { bySeries, bytes }));
   }
 
   #sourceOf(series: number): Source {
     return this.#options.sources[lastSourceOf(this.#places, series)] as Source;
   }
+}
+
+/** Each series has `width` numbers. Those of new series are 0. */
+function moved(numbers: Int32Array, origins: Int32Array, width: number): Int32Array {
+  const result = new Int32Array(width * origins.length);
+  for (let series = 0; series < origins.length; series++) {
+    const origin = origins[series] as number;
+    if (origin >= 0) for (let i = 0; i < width; i++) result[width * series + i] = numbers[width * origin + i] as number;
+  }
+  return result;
 }

@@ -25,9 +25,9 @@ export interface ReaderOptions extends StoragePorts {
 }
 
 const partitionsBytesMax = 64 * mib;
-/** Shares of the block cache's limit that may be used for series lists and for the label sets of a head. */
-const listsShare = 1 / 4;
-const headLabelsShare = 1 / 12;
+/** Shares of the block cache's limit that may be used for series lists and for what a head's index keeps. */
+const listsShare = 3 / 8;
+const headIndexShare = 1 / 8;
 const cacheBytesUsual = 256 * mib;
 const freshCacheBytes = 4 * mib;
 /** The longest time for which a query may hold up other work of the thread. */
@@ -182,11 +182,11 @@ export class OpenStore {
     if (oldest > this.#oldestGeneration) this.lists.forget(({ oldestGeneration }) => oldestGeneration < oldest);
     this.#oldestGeneration = oldest;
     for (const { headId, memory, lanesCount } of heads) {
-      const labelsBytesMax = Math.ceil((headLabelsShare * this.#cacheBytesMax) / lanesCount);
+      const indexBytesMax = Math.ceil((headIndexShare * this.#cacheBytesMax) / lanesCount);
       const reader = HeadReader.attach(this.#options.modules.head, memory);
       this.#heads.set(headId, {
         reader,
-        index: new HeadIndex(reader, labelsBytesMax),
+        index: new HeadIndex(reader, indexBytesMax),
         partitions: new PartitionIndex(),
       });
     }

@@ -1,16 +1,17 @@
-// Selects the series of a request: from the cache of lists, or from the indexes of parts and heads. It decodes no labels (list-labels.ts).
+// Selects the series of a request: from the cache of lists, by mending a list there, or from the indexes of parts and heads. It decodes no labels (list-labels.ts).
 //
 // A damaged part can be left out only while the query selects. So each selection reads the blocks that hold its labels.
 import { minuteMs } from '../../base/index.ts';
-import { fingerprintsOf, type Matcher, TimestampKeys, withFacts } from '../../model/index.ts';
-import { labelsBytesUsual } from '../label-memory.ts';
+import { type Matcher, TimestampKeys, withColumns } from '../../model/index.ts';
+import { selectedBytes } from '../label-memory.ts';
 import type { GenerationView } from '../protocol.ts';
-import { fingerprintBytes, lastIndexOf, lastSourceOf, ListLabels } from './list-labels.ts';
+import { fingerprintBytes, ListLabels } from './list-labels.ts';
+import { isCurrent, mendList } from './list-mending.ts';
 import { type MergedSeries, SelectionReader } from './merged-series.ts';
 import { membersWithin, roundedRange } from './part-members.ts';
 import type { PartitionFilter } from './partition-filter.ts';
 import type { CachedList } from './series-list-cache.ts';
-import { uniteSeries } from './series-list.ts';
+import { lastIndexOf, lastSourceOf, type SeriesPlaces, uniteSeries } from './series-list.ts';
 import type { SourceOpener } from './source-opener.ts';
 import type { Source } from './sources.ts';
 import type { Overlap, Search } from './view.ts';
@@ -37,20 +38,27 @@ export async function selectSeries(
   );
   if (parts.length === 0 && longest(inHeads) === 0) return { series: [] };
   const key = selectionKey(request, search, filter);
-  const cached = store.lists.get(key, inHeads);
-  if (cached?.places.placeSource.length === 0) return { series: [] };
-  const members = cached?.members ?? (await orderedMembers(search, request, inHeads, filter));
+  const cached = store.lists.get(key);
+  const current = cached && isCurrent(cached, inHeads) ? cached : undefined;
+  const mended = cached && !current ? mendList(search, cached, inHeads, filter) : undefined;
+  const known = current ?? mended;
+  if (current?.places.placeSource.length === 0) return { series: [] };
+  if (known) control.addBytes(selectedBytes * countOf(known.places));
+  const members = known?.members ?? (await orderedMembers(search, request, inHeads, filter));
   const sources = await opener.open(view, store.deletions(view.catalog, 'none'), search, members, control);
   check();
-  if (cached) probeLabels(search, cached.probes);
-  const list =
-    cached ??
-    store.lists.add(key, { members, inHeads, ...unite(search, sources, members), ...sourceNumbersOf(search) });
-  const labels = new ListLabels({ cache: store.lists, list, sources, control, isNew: !cached });
+  const { places, probes } =
+    cached && known
+      ? { places: known.places, probes: probeLabels(search, cached.probes) }
+      : unite(search, sources, members);
+  const readBefore = cached && mended && store.lists.labelsOf(cached);
+  const list = current ?? store.lists.add(key, { members, inHeads, places, probes, ...sourceNumbersOf(search) });
+  const labels = new ListLabels({ cache: store.lists, list, matchers: request.matchers, sources, control });
+  if (cached && mended) labels.inherit(cached.known, readBefore, mended.origins);
   return { series: seriesOf(search, request, sources, list, labels) };
 }
 
-/** For each part and each generation, the series in label order. Counts the usual memory of the longest list. */
+/** For each part and each generation, the series in label order. Counts the memory of the longest list. */
 async function orderedMembers(
   { store, parts, generations, control, check }: Search,
   request: ReadRequest,
@@ -67,20 +75,20 @@ async function orderedMembers(
     return { reader, refs: filter?.ofHead(reader, all) ?? all };
   });
   // The result has at least this many series. A query that is too large can therefore fail before anything is sorted or read.
-  control.addBytes(labelsBytesUsual * longest([...members, ...heads.map(({ refs }) => refs)]));
+  control.addBytes(selectedBytes * longest([...members, ...heads.map(({ refs }) => refs)]));
   for (const { reader, refs } of heads) members.push(reader.inLabelOrder(refs, check));
   return members;
 }
 
-/** Counts the usual memory of the series that the longest list lacks. */
+/** Counts the memory of the series that the longest list lacks. */
 function unite(
   search: Search,
   sources: readonly Source[],
   members: readonly Uint32Array[],
 ): Pick<CachedList, 'places' | 'probes'> {
   const places = uniteSeries(sources, search.check);
-  const count = places.firstPlace.length - 1;
-  search.control.addBytes(labelsBytesUsual * (count - longest(members)));
+  const count = countOf(places);
+  search.control.addBytes(selectedBytes * (count - longest(members)));
   // Each series has only one source.
   if (count === places.placeSource.length) return { places, probes: probeLabels(search, members) };
   const positions = search.parts.map((): number[] => []);
@@ -108,19 +116,19 @@ function seriesOf(
 ): MergedSeries[] {
   // The horizon of a series is looked up once, and not for each part as its deletes are.
   const horizons = store.horizons(view.catalog, horizon);
-  let fingerprints: ArrayBufferLike | undefined;
   const reader = new SelectionReader({
     sources,
     places,
     range: { startMs, endMs },
     fingerprintOf: (series) =>
-      new Uint8Array((fingerprints ??= fingerprintsOf(all).buffer), fingerprintBytes * series, fingerprintBytes),
+      new Uint8Array(labels.fingerprints().buffer, fingerprintBytes * series, fingerprintBytes),
     keys: endMs - startMs > unkeyedMsMax ? new TimestampKeys() : undefined,
     horizonMsOf: startMs < horizons.latestMs ? (series) => horizons.of(labels.of(series)) : undefined,
   });
-  const all: MergedSeries[] = withFacts(reader.series(labels), facts, labels);
-  return all;
+  return withColumns(reader.series(labels), labels, facts);
 }
+
+const countOf = ({ firstPlace }: SeriesPlaces): number => firstPlace.length - 1;
 
 const sourceNumbersOf = ({ parts, generations }: Overlap) => ({
   partIds: parts.map(({ id }) => id),

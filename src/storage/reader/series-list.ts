@@ -12,6 +12,14 @@ export interface SeriesPlaces {
   readonly placeIndex: Uint32Array;
 }
 
+/** The number of the source in which the labels of a series are read. */
+export const lastSourceOf = ({ firstPlace, placeSource }: SeriesPlaces, series: number): number =>
+  placeSource[(firstPlace[series + 1] as number) - 1] as number;
+
+/** The index of the series in that source. */
+export const lastIndexOf = ({ firstPlace, placeIndex }: SeriesPlaces, series: number): number =>
+  placeIndex[(firstPlace[series + 1] as number) - 1] as number;
+
 export interface FingerprintList extends SeriesPlaces {
   /** 16 bytes each, without duplicates, in order of first appearance. */
   readonly fingerprints: readonly Uint8Array[];
