@@ -41,7 +41,7 @@ export async function answerQuery(context: QueryContext, call: ApiCall): Promise
     usesStartTimestamps: usesStartTimestamps(call),
     explainWith: explainParameter(context, call),
   };
-  const result = await context.engine.instantQuery(query, context.view, control);
+  const result = await context.engine.instantQuery(query, context.view, control, context.others);
   return answer(context, call, result, limit, startedMs);
 }
 

@@ -26,6 +26,7 @@ import {
   countReturned,
   StretchedMatrix,
 } from './result-collector.ts';
+import type { RowHelpers } from './sharing/shared-rows.ts';
 
 export interface EngineOptions {
   /** How far an instant vector looks back for a sample; default 5 minutes. */
@@ -45,8 +46,13 @@ export interface EngineOptions {
 
 /** Some ten milliseconds of work. */
 const sharedFromMsUsual = 1000 * hourMs;
-/** Within a window, each thread would select all series and decode the same chunks. So sharing needs so much more work to pay. */
+/**
+ * Within a window, each thread that gets some steps would select all series and decode the same chunks. So such a range is divided by
+ * series. If its series are not portable, as those of HA pairs, a division by steps needs so much more work to pay.
+ */
 const shortRangeFactor = 20;
+/** More than any node has workers. */
+const sharesCountMax = 31;
 
 export interface InstantQuery {
   readonly text: string;
@@ -89,10 +95,11 @@ export interface EvaluatedSteps {
   readonly seriesLoadedCount: number;
 }
 
-/** Other threads, which can evaluate steps of a range query while this thread evaluates the rest. */
+/** Other threads, which can evaluate steps of a range query, or rows of any query, while this thread evaluates the rest. */
 export interface Others {
-  /** The number of idle threads. */
-  countIdle(): Promise<number>;
+  readonly rows?: RowHelpers;
+  /** The number of idle threads. The query could use `wantedCount`. */
+  countIdle(wantedCount: number): Promise<number>;
   /** Calls `evaluateSteps` of the engine in another thread. Undefined: the thread did not evaluate the steps. Never rejects. */
   evaluateSteps(steps: TimeRange): Promise<EvaluatedSteps | undefined>;
 }
@@ -104,7 +111,7 @@ export class PromqlEngine {
   readonly #lookbackDeltaMs: number;
   readonly #subqueryStepMs: number;
   readonly #delayedNameRemoval: boolean;
-  readonly #evaluatorOptions: EvaluatorOptions;
+  readonly #evaluatorOptions: Omit<EvaluatorOptions, 'helpers'>;
   readonly #sharedFromMs: number;
   readonly #kernels: EngineKernels | undefined;
 
@@ -124,11 +131,17 @@ export class PromqlEngine {
    * Answers at one time. Throws PROMQL_PARSE and PROMQL_INVALID (bad_data), PROMQL_NOT_SUPPORTED and PROMQL_EXECUTION (execution),
    * and what `control` and the storage throw; the message after the code and colon is Prometheus's.
    */
-  async instantQuery(query: InstantQuery, queryable: Queryable, control: QueryControl): Promise<QueryResult> {
+  async instantQuery(
+    query: InstantQuery,
+    queryable: Queryable,
+    control: QueryControl,
+    others?: Others,
+  ): Promise<QueryResult> {
     const { text, timeMs } = query;
-    const evaluator = this.#begin({ ...query, startMs: timeMs, endMs: timeMs, stepMs: 0 }, queryable, control);
+    const evaluator = this.#begin({ ...query, startMs: timeMs, endMs: timeMs, stepMs: 0 }, queryable, control, others);
     const { context } = await evaluator.select(evaluator.plan.grid);
-    return toResult(text, instantValue(evaluator.plan, timeMs, context), evaluator);
+    const value = evaluator.withHelpers(context, (helped) => instantValue(evaluator.plan, timeMs, helped));
+    return toResult(text, value, evaluator);
   }
 
   /** `expression`: `text`, parsed. Throws PROMQL_INVALID. */
@@ -154,8 +167,7 @@ export class PromqlEngine {
     control: QueryControl,
     others?: Others,
   ): Promise<QueryResult> {
-    const evaluator = this.#begin(query, queryable, control);
-    // An explanation covers the work of this thread only.
+    const evaluator = this.#begin(query, queryable, control, others);
     const helpers = query.explainWith ? undefined : others;
     const isLong = evaluator.stretchesOf(evaluator.plan.grid).length > 1;
     if (isLong) queryable.expectStretches?.();
@@ -178,10 +190,12 @@ export class PromqlEngine {
     return { series, annotations: evaluator.evaluation.annotations.told(), samplesLoadedCount, seriesLoadedCount };
   }
 
-  #begin(query: RangeQuery, queryable: Queryable, control: QueryControl): QueryEvaluator {
+  #begin(query: RangeQuery, queryable: Queryable, control: QueryControl, others?: Others): QueryEvaluator {
     const timed = this.#timed(query);
     const evaluation = this.#newEvaluation(query, control);
-    return new QueryEvaluator(timed, planQuery(timed), queryable, evaluation, this.#evaluatorOptions);
+    // An explanation covers the work of this thread only.
+    const options = { ...this.#evaluatorOptions, helpers: query.explainWith ? undefined : others?.rows };
+    return new QueryEvaluator(timed, planQuery(timed), queryable, evaluation, options);
   }
 
   #timed({ text, startMs, endMs, stepMs, lookbackDeltaMs = 0 }: RangeQuery): TimedQuery {
@@ -209,17 +223,22 @@ export class PromqlEngine {
     const { grid } = evaluator.plan;
     if (!others || grid.lastMs - grid.startMs < this.#sharedFromMs || (await evaluator.hasFewReads()))
       return evaluator.matrixInStretches(grid);
-    return shareSteps(evaluator, others, (steps, annotations) => evaluator.matrixInStretches(steps, annotations));
+    const wantedCount = Math.floor((grid.lastMs - grid.startMs) / this.#sharedFromMs);
+    return shareSteps(evaluator, others, wantedCount, (steps, annotations) =>
+      evaluator.matrixInStretches(steps, annotations),
+    );
   }
 
   /** A range of one stretch. Its selection shows whether it is worth sharing. */
   async #shortRange(evaluator: QueryEvaluator, others: Others | undefined): Promise<MatrixSeries[]> {
     const { grid } = evaluator.plan;
-    const { context, readMs } = await evaluator.select(grid);
-    const sharedFromMs = (grid.lastMs - grid.startMs <= windowMs ? shortRangeFactor : 1) * this.#sharedFromMs;
+    const { context, readMs, isPortable } = await evaluator.select(grid);
+    const isInWindow = grid.lastMs - grid.startMs <= windowMs;
+    const wantedCount = Math.floor(readMs / ((isInWindow ? shortRangeFactor : 1) * this.#sharedFromMs));
+    const isByRows = isInWindow && isPortable && others?.rows !== undefined;
     // The answers of other nodes are about all steps.
-    if (!others || readMs < sharedFromMs || context.pushed.size > 0) return evaluator.matrixOf(grid, context);
-    return shareSteps(evaluator, others, async (steps, annotations) =>
+    if (!others || wantedCount < 1 || isByRows || context.pushed.size > 0) return evaluator.matrixOf(grid, context);
+    return shareSteps(evaluator, others, wantedCount, async (steps, annotations) =>
       evaluator.matrixOf(steps, { ...context, evaluation: { ...context.evaluation, annotations } }),
     );
   }
@@ -229,12 +248,14 @@ export class PromqlEngine {
 async function shareSteps(
   evaluator: QueryEvaluator,
   others: Others,
+  wantedCount: number,
   evaluateHere: EvaluateHere,
 ): Promise<MatrixSeries[]> {
   const { evaluation } = evaluator;
   const { root, grid } = evaluator.plan;
   const { stats } = evaluation;
-  const shares = cutInto(1 + (await others.countIdle()), root, grid, evaluation.lookbackDeltaMs);
+  const cut = (countMax: number): Grid[] => cutInto(countMax, root, grid, evaluation.lookbackDeltaMs);
+  const shares = cut(1 + (await others.countIdle(cut(1 + Math.min(wantedCount, sharesCountMax)).length - 1)));
   if (shares.length === 1) return evaluateHere(grid, evaluation.annotations);
   const newest = present(shares.pop(), 'share');
   const asked = shares.map(({ startMs, lastMs }) => others.evaluateSteps({ startMs, endMs: lastMs }));

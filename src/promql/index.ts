@@ -37,3 +37,6 @@ export type {
 export type { MatrixSeries, QueryResult, QueryValue } from './result.ts';
 export { selectRolledUp } from './rollups/select-rolled-up.ts';
 export { type SeriesView, seriesView } from './series-view.ts';
+export { computeBatch } from './sharing/row-batch.ts';
+export { RowBoard } from './sharing/row-board.ts';
+export { offersCountMax, type RowHelpers } from './sharing/shared-rows.ts';

@@ -18,6 +18,7 @@ import { stretchesOf } from './plan/stretches.ts';
 import type { QueryControl, SampleSource, SelectedSeries, Selection } from './queryable.ts';
 import type { MatrixSeries } from './result.ts';
 import { collectGridMatrix, StretchedMatrix } from './result-collector.ts';
+import { type RowHelpers, SharedRows } from './sharing/shared-rows.ts';
 
 /** The series of all stretches in one read. Their owners aggregate so many in a few seconds, even without rollups. */
 const joinedSeriesMax = 2048;
@@ -31,11 +32,14 @@ export interface SelectedSteps {
   readonly context: BuildContext;
   /** The amount to read: the sum of the time ranges of all series, ms. Histograms count more. */
   readonly readMs: number;
+  /** True if helpers can compute the rows of all selectors. */
+  readonly isPortable: boolean;
 }
 
 export interface EvaluatorOptions {
   readonly stretchMs: number;
   readonly usesRollups: boolean;
+  readonly helpers: RowHelpers | undefined;
 }
 
 export class QueryEvaluator {
@@ -79,20 +83,34 @@ export class QueryEvaluator {
       (total, { startMs, endMs }, index) => total + (endMs - startMs) * weightOf(selections[index]?.series ?? []),
       0,
     );
-    return { context: contextOf(this.#query.text, evaluation, { selections, indexOf }, pushed), readMs };
+    const isPortable = selections.every(({ series: [first] }) => !first || first.portable);
+    return { context: contextOf(this.#query.text, evaluation, { selections, indexOf }, pushed), readMs, isPortable };
+  }
+
+  /** Calls `evaluate` with a context in which helpers may compute rows, until it returns. */
+  withHelpers<Result>(context: BuildContext, evaluate: (context: BuildContext) => Result): Result {
+    const { helpers } = this.#options;
+    const sharing = helpers && new SharedRows(helpers);
+    try {
+      return evaluate({ ...context, sharing });
+    } finally {
+      sharing?.close();
+    }
   }
 
   /** The result at `steps`, from series that are selected already. */
   matrixOf(steps: Grid, context: BuildContext): MatrixSeries[] {
     context.evaluation.annotations.restart();
     context.evaluation.explanation?.restart();
-    const named = removeMarkedNames(
-      buildVector(asVector(this.plan.root), steps, context),
-      steps.stepsCount,
-      context.evaluation.control,
-    );
-    // The points of the result outlast a stretch.
-    return collectGridMatrix(named, steps, this.evaluation);
+    return this.withHelpers(context, (helped) => {
+      const built = buildVector(asVector(this.plan.root), steps, helped);
+      // The points of the result outlast a stretch.
+      return collectGridMatrix(
+        removeMarkedNames(built, steps.stepsCount, context.evaluation.control),
+        steps,
+        this.evaluation,
+      );
+    });
   }
 
   /** Whether a sharded cluster serves all steps in a few reads. Each further thread would ask all members again. */

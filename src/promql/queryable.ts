@@ -39,11 +39,19 @@ export interface TimeRange {
   readonly endMs: number;
 }
 
+/** Stored series of floats that another thread can read (sharing/). */
+export interface PortableList {
+  /** Writes as many of these series as fit, from the first on. */
+  pack(indexes: readonly number[], into: Uint32Array): { seriesCount: number; wordsCount: number };
+}
+
 /** One series that matches. Valid until the query ends. Only the selection keeps its memory. */
 export interface SelectedSeries {
   readonly labels: Labels;
   /** Without it, a query may lack annotations about histograms that its result does not contain. */
   readonly mayHaveHistograms?: boolean;
+  /** Given only if `read` gives exactly the samples of that series. */
+  readonly portable?: { readonly list: PortableList; readonly index: number } | undefined;
   /**
    * Replaces the contents of `into` by the samples in the range of the request, or in `range`, which must lie within it. Samples are in
    * time order, one per timestamp, with stale markers. Synchronous, because the evaluation cannot wait. May throw QUERY_CANCELLED,

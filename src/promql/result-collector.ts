@@ -3,7 +3,7 @@ import { Labels } from '../model/index.ts';
 import { type FloatHistogram, histogramBytes, type HistogramAt } from './histograms/index.ts';
 import { executionError } from './operators/errors.ts';
 import { extendedPoints } from './operators/extended-selectors.ts';
-import { type HistogramSteps, Row, type VectorOperator } from './operators/operator.ts';
+import { expectAll, type HistogramSteps, Row, type VectorOperator } from './operators/operator.ts';
 import type { Evaluation } from './operators/evaluation.ts';
 import type { RangeSource } from './operators/range-source.ts';
 import { concatenated } from './operators/runs.ts';
@@ -21,6 +21,7 @@ export function collectVector(operator: VectorOperator, timeMs: number, evaluati
   const values: number[] = [];
   const found: (FloatHistogram | undefined)[] = [];
   const row = new Row(1);
+  expectAll(operator);
   for (const [index, series] of operator.series.entries()) {
     operator.read(index, row);
     if (row.isEmpty) continue;
@@ -48,9 +49,11 @@ export function collectGridMatrix(operator: VectorOperator, grid: Grid, evaluati
   const spans = new GridSpans(grid);
   const row = new Row(grid.stepsCount);
   const result: MatrixSeries[] = [];
-  for (const [index, { labels }] of operator.series.entries()) {
+  expectAll(operator);
+  for (const [index, series] of operator.series.entries()) {
     operator.read(index, row);
     if (row.isEmpty) continue;
+    const { labels } = series;
     countReturned(row.pointsCount, evaluation);
     const histograms = histogramPoints(row, grid);
     if (row.histograms) evaluation.control.addBytes(bytesOf(row.histograms));

@@ -1,10 +1,8 @@
 // The fixed bounds of a node. They suit every installation, so they are not options. For what operators set, see limits/.
-import { gib, hourMs, kib, mib, minuteMs, secondMs } from '../base/index.ts';
+import { hourMs, kib, mib, minuteMs, secondMs } from '../base/index.ts';
 
 /** Longest duration of a query, with the time in the queue. Same as Prometheus's default of query.timeout. */
 export const queryTimeoutMs = 2 * minuteMs;
-/** Memory for the intermediate results and the answer of one query. */
-export const queryBytesMax = gib;
 /** A worker that does not answer for this long after `queryTimeoutMs` counts as stuck and is replaced. */
 export const queryStuckMs = 30 * secondMs;
 /** Queries that are evaluated at the same time. Same as Prometheus's default of query.max-concurrency. */

@@ -2,7 +2,7 @@
 // nor the system kills the process. With plenty of memory, each part gets a size that suits everyone.
 import { gib, mib, TimbalaError } from '../base/index.ts';
 import { laneBytesMax, laneBytesMin, lanesMax } from '../storage/index.ts';
-import { queriesActiveMax, queryBytesMax } from './bounds.ts';
+import { queriesActiveMax } from './bounds.ts';
 
 /** Limits of a thread's JavaScript heap, in the form that worker threads take. */
 export interface HeapLimits {
@@ -201,7 +201,7 @@ function planQueries(
   const usualCount = Math.floor((budgetShareOfQueries * queriesBytes) / usualQueryBytes);
   const budgetBytes = Math.max(budgetShareOfQueries * queriesBytes, Math.min(queriesBytes, smallBudgetBytes));
   const part = (share: number): number => Math.floor(share * budgetBytes);
-  const oneBytesMax = Math.floor(Math.min(queryBytesMax, heapShares.query * heapBytes));
+  const oneBytesMax = Math.floor(heapShares.query * heapBytes);
   return {
     queryWorkersMax: workersMax,
     queriesActiveMax: Math.max(workersMax, Math.min(queriesActiveMax, usualCount)),
@@ -293,7 +293,8 @@ export function planMemory(
   const requestBytesMax = part(shares.request, 32 * mib);
   const decoderBytes = decoderBytesPerRequestByte * requestBytesMax + fronts.seriesCacheBytesMax;
   const pieceIndexBytesMax = part(shares.pieceIndex, 2 * gib);
-  const queryHeapMb = heap(2048, 24).maxOldGenerationSizeMb;
+  // A larger heap would let a query make more groups than a Map can hold.
+  const queryHeapMb = heap(8192, 24).maxOldGenerationSizeMb;
   const query = { maxOldGenerationSizeMb: Math.floor(queryHeapMargin * queryHeapMb), maxYoungGenerationSizeMb: 24 };
   const rules = heap(2048, 8);
   const scrape = heap(4096, 8, scrapeBytesMax);

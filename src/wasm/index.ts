@@ -14,7 +14,7 @@ export { type HeadCall, HeadKernel, ScratchFull } from './head-kernel.ts';
 export { laneBytesMin, type LaneRunner, Lanes, lanesMax, type LaneWork } from './lanes.ts';
 export { LanesReader } from './lanes-reader.ts';
 export * from './head-contract.ts';
-export type { HeadFrame } from './head-chunks.ts';
+export { frameOfOutlines, type HeadFrame, outlineWordsMax } from './head-chunks.ts';
 export { HeadReader } from './head-reader.ts';
 export { engineKernels } from './engine-kernels.ts';
 export { HistogramsKernel } from './histograms.ts';

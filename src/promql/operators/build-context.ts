@@ -4,6 +4,7 @@ import type { AggregationNode, InstantSelectorNode, PlanNode, RangeSelectorNode 
 import type { Selection } from '../queryable.ts';
 import type { VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
+import type { RowSharing } from './row-task.ts';
 
 export interface BuildContext {
   /** The text of the whole query. */
@@ -13,6 +14,8 @@ export interface BuildContext {
   readonly selectionOf: (node: InstantSelectorNode | RangeSelectorNode) => Selection;
   /** Makes the operators of aggregations of which other nodes have evaluated some steps (fragments/stitch.ts). */
   readonly pushed: ReadonlyMap<AggregationNode, (context: BuildContext) => VectorOperator>;
+  /** Undefined: this thread computes all rows. */
+  readonly sharing?: RowSharing | undefined;
   /** `buildVector` of build.ts. Files that build.ts imports need it, too, and files must not import each other in a circle. */
   readonly buildVector: (node: PlanNode, grid: Grid, context: BuildContext) => VectorOperator;
 }

@@ -3,7 +3,13 @@ import { AssertionFailure, unreachable } from '../../base/index.ts';
 import { maxOf, minOf } from '../functions/math/index.ts';
 import type { VectorMatching } from '../parse/ast.ts';
 import type { Grid } from '../plan/grid.ts';
-import { type AggregationNode, type BinaryNode, type PlanNode, planType } from '../plan/plan-node.ts';
+import {
+  type AggregationNode,
+  type BinaryNode,
+  type InstantSelectorNode,
+  type PlanNode,
+  planType,
+} from '../plan/plan-node.ts';
 import { aggregate, type FoldingOperator } from './aggregation.ts';
 import { isSetOperator } from '../functions/binary-kernels.ts';
 import { buildCall } from './build-call.ts';
@@ -18,6 +24,7 @@ import { InstantSelectorOperator } from './instant-selector.ts';
 import { LimitRatioOperator } from './limit-ratio.ts';
 import { Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
+import { rowTask } from './row-task.ts';
 import { selectK } from './select-k.ts';
 import { isLabelName, mergeDuplicates, noteDistinct } from './series-naming.ts';
 import { SetOperationOperator } from './set-operations.ts';
@@ -52,7 +59,7 @@ function buildUnwatched(node: PlanNode, grid: Grid, context: BuildContext): Vect
     work.addSeries(row.stepsCount);
     operator.read(index, row);
   };
-  return { series: operator.series, hasEffects: operator.hasEffects, read };
+  return { series: operator.series, hasEffects: operator.hasEffects, read, expect: operator.expect };
 }
 
 function buildUncounted(node: PlanNode, grid: Grid, context: BuildContext): VectorOperator {
@@ -63,8 +70,7 @@ function buildUncounted(node: PlanNode, grid: Grid, context: BuildContext): Vect
   evaluation.control.addBytes(workingRowsMax * Row.bytes(grid.stepsCount));
   switch (node.kind) {
     case 'instant-selector':
-      if (node.isSmoothed) return new SmoothedSelectorOperator(node, context.selectionOf(node), grid, evaluation);
-      return new InstantSelectorOperator(node, context.selectionOf(node), grid, evaluation);
+      return buildSelector(node, grid, context);
     case 'step-invariant':
       return new StepInvariantOperator(buildVector(node.expression, grid.first(), context));
     case 'negation': {
@@ -85,6 +91,15 @@ function buildUncounted(node: PlanNode, grid: Grid, context: BuildContext): Vect
     default:
       return unreachable(node);
   }
+}
+
+function buildSelector(node: InstantSelectorNode, grid: Grid, context: BuildContext): VectorOperator {
+  const { evaluation, sharing } = context;
+  const selection = context.selectionOf(node);
+  if (node.isSmoothed) return new SmoothedSelectorOperator(node, selection, grid, evaluation);
+  const own = new InstantSelectorOperator(node, selection, grid, evaluation);
+  const task = sharing && rowTask(undefined, { ...node, rangeMs: evaluation.lookbackDeltaMs }, [], grid);
+  return task ? sharing.share(task, selection.series, own, evaluation) : own;
 }
 
 function buildBinary(node: BinaryNode, grid: Grid, context: BuildContext): VectorOperator {

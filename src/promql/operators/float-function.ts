@@ -18,12 +18,14 @@ export interface FloatFunctionOptions {
 export class FloatFunctionOperator implements VectorOperator {
   readonly series: readonly OutputSeries[];
   readonly hasEffects: boolean;
+  readonly expect: VectorOperator['expect'];
   readonly #input: VectorOperator;
   readonly #options: FloatFunctionOptions;
 
   constructor(input: VectorOperator, options: FloatFunctionOptions, evaluation: Evaluation) {
     this.series = dropNames(input.series, evaluation);
     this.hasEffects = input.hasEffects;
+    this.expect = input.expect;
     this.#input = input;
     this.#options = options;
   }
@@ -46,11 +48,13 @@ export class FloatFunctionOperator implements VectorOperator {
 export class NegationOperator implements VectorOperator {
   readonly series: readonly OutputSeries[];
   readonly hasEffects: boolean;
+  readonly expect: VectorOperator['expect'];
   readonly #input: VectorOperator;
 
   constructor(input: VectorOperator, evaluation: Evaluation) {
     this.series = dropNames(input.series, evaluation);
     this.hasEffects = input.hasEffects;
+    this.expect = input.expect;
     this.#input = input;
   }
 
@@ -65,12 +69,14 @@ export class NegationOperator implements VectorOperator {
 export class ReplacedValuesOperator implements VectorOperator {
   readonly series: readonly OutputSeries[];
   readonly hasEffects: boolean;
+  readonly expect: VectorOperator['expect'];
   readonly #input: VectorOperator;
   readonly #values: Float64Array;
 
   constructor(input: VectorOperator, values: Float64Array, evaluation: Evaluation) {
     this.series = dropNames(input.series, evaluation);
     this.hasEffects = input.hasEffects;
+    this.expect = input.expect;
     this.#input = input;
     this.#values = values;
   }

@@ -26,6 +26,16 @@ export interface VectorOperator<S extends OutputSeries = OutputSeries> {
   readonly hasEffects: boolean;
   /** Replaces the contents of `row` by series `index`. A second call for the same series costs as much as the first. */
   read(index: number, row: Row): void;
+  /**
+   * Announces the series that will be read next, each once, so that other threads can compute them ahead. Any other read is still right.
+   * Undefined if that would gain nothing. It needs no `this`, so an operator with the series of its input can pass it on.
+   */
+  readonly expect?: ((order: ArrayLike<number>) => void) | undefined;
+}
+
+/** Announces that all series will be read in their order. */
+export function expectAll({ series, expect }: VectorOperator): void {
+  expect?.(new Int32Array(series.length).map((_, index) => index));
 }
 
 /** Histograms by step, at least one. Never changed, because rows share them. */

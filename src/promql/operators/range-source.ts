@@ -3,7 +3,7 @@
 import type { SampleBuffer } from '../../model/index.ts';
 import { type FloatHistogram, type GrowingRates, readHistograms } from '../histograms/index.ts';
 import type { Grid } from '../plan/grid.ts';
-import type { InstantSelectorNode, RangeSelectorNode } from '../plan/plan-node.ts';
+import type { RangeSelectorNode } from '../plan/plan-node.ts';
 import type { SelectedSeries, Selection, TimeRange } from '../queryable.ts';
 import { readEncoded } from './instant-selector.ts';
 import type { SeriesHistograms } from './loaded-series.ts';
@@ -25,7 +25,7 @@ export interface RangeSource {
   read(index: number, samples: SampleBuffer, range?: TimeRange, rates?: GrowingRates): SeriesHistograms;
 }
 
-type SelectorNode = InstantSelectorNode | RangeSelectorNode;
+type SelectorNode = Pick<RangeSelectorNode, 'needsTotalsOnly'>;
 
 export class SelectorSource implements RangeSource {
   readonly series: readonly OutputSeries[];

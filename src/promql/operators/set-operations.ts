@@ -26,6 +26,7 @@ interface Kept {
 export class SetOperationOperator implements VectorOperator {
   readonly series: readonly OutputSeries[];
   readonly hasEffects: boolean;
+  readonly expect: VectorOperator['expect'];
   readonly #kept: readonly Kept[];
   readonly #keepsMatched: boolean;
   /** 1 at the steps that are kept of a series with the matches `#maskOf`. Often many series have the same. */
@@ -73,6 +74,11 @@ export class SetOperationOperator implements VectorOperator {
     // Some of the others have been read for a mask already, but annotations are deduplicated.
     readForEffects(left, ofLeft, row);
     readForEffects(right, ofRight, row);
+    const expect = (order: ArrayLike<number>): void => {
+      const unread = Array.from(order, (index) => kept[index] as Kept).filter((each) => !each.row);
+      for (const side of [left, right]) side.expect?.(indexesOf(unread, side));
+    };
+    this.expect = left.expect || right.expect ? expect : undefined;
     this.series =
       ofRight.length === 0
         ? noteDistinct(listAt(left.series, ofLeft))

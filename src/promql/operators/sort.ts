@@ -2,7 +2,7 @@
 // add a warning.
 import { Labels } from '../../model/index.ts';
 import { naturalCompare } from '../functions/index.ts';
-import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import { expectAll, type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import type { QueryControl } from '../queryable.ts';
 import { checking } from './work-meter.ts';
 
@@ -11,6 +11,7 @@ export function sortByValue(input: VectorOperator, descending: boolean, control:
   const values = new Float64Array(input.series.length);
   const order: number[] = [];
   const row = new Row(1);
+  expectAll(input);
   for (const index of input.series.keys()) {
     input.read(index, row);
     values[index] = row.values[0] as number;

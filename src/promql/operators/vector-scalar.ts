@@ -9,6 +9,7 @@ import { dropNames } from './series-naming.ts';
 export class VectorScalarOperator implements VectorOperator {
   readonly series: readonly OutputSeries[];
   readonly hasEffects: boolean;
+  readonly expect: VectorOperator['expect'];
   readonly #vector: VectorOperator;
   readonly #scalar: Row;
   readonly #scalarIsLeft: boolean;
@@ -22,6 +23,7 @@ export class VectorScalarOperator implements VectorOperator {
     const keepsNames = (isComparison(node.operator) && !node.returnsBool) || isTrim(node.operator);
     this.series = keepsNames ? operands.vector.series : dropNames(operands.vector.series, evaluation);
     this.hasEffects = operands.vector.hasEffects || evaluation.mayHaveHistograms || isTrim(node.operator);
+    this.expect = operands.vector.expect;
     this.#vector = operands.vector;
     this.#scalar = new Row(operands.scalar.length);
     this.#scalar.values.set(operands.scalar);

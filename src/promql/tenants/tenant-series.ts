@@ -43,6 +43,10 @@ class ShownSeries implements SelectedSeries {
     return withoutTenant(this.#stored.labels);
   }
 
+  get portable(): SelectedSeries['portable'] {
+    return this.#stored.portable;
+  }
+
   read(into: SampleBuffer, range?: TimeRange, need?: SamplesNeed): void {
     this.#stored.read(into, range, need);
   }

@@ -31,6 +31,7 @@ export interface CollectedStatus {
   readonly queriesWaitingCount: number;
   readonly queryWorkerRespawnsCount: number;
   readonly queryPartsSharedCount: number;
+  readonly queryHelpsCount: number;
   readonly queryWorkerLoansCount: number;
   readonly writeQueueBytes: number;
 }
@@ -130,6 +131,11 @@ export class NodeMetrics {
         'timbala_query_parts_shared_total',
         'Shares of large range queries that another query worker evaluated.',
         collected.queryPartsSharedCount,
+      ),
+      single(
+        'timbala_query_helpers_total',
+        'Idle query workers that computed series for a heavy query, counted once for each query.',
+        collected.queryHelpsCount,
       ),
       single(
         'timbala_query_worker_loans_total',

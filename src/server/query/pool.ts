@@ -32,8 +32,17 @@ import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-pr
 import { queryStuckMs, queryTimeoutMs } from '../bounds.ts';
 import { QueryBudget } from './budget.ts';
 import { QueryGate, type RulePace } from './gate.ts';
+import { HelpDispatch } from './help-dispatch.ts';
 import { QueryProgress } from './progress.ts';
-import type { AnswerChunk, QueryCall, QueryHandlers, QueryListener, StepsCall, StepsMessage } from './protocol.ts';
+import type {
+  AnswerChunk,
+  HelpWanted,
+  QueryCall,
+  QueryHandlers,
+  QueryListener,
+  StepsCall,
+  StepsMessage,
+} from './protocol.ts';
 import { quickMsMax, SlowRules } from './slow-rules.ts';
 import { transferSteps } from './steps-message.ts';
 import type { StorageStart } from '../role.ts';
@@ -102,6 +111,7 @@ const queriesBytesForSlowRulesMin = 512 * mib;
 export class QueryPool {
   readonly watched: WatchedQueries;
   readonly budget: QueryBudget;
+  readonly help = new HelpDispatch(() => this.#unusedCount);
   readonly #options: QueryPoolOptions;
   readonly #gate: QueryGate;
   readonly #slowRules: SlowRules;
@@ -162,7 +172,8 @@ export class QueryPool {
     };
     const handle = this.budget.sharedBy(workers).spawn('query', start, channels);
     const listener = {
-      countIdle: () => this.#idleBeside(worker).length,
+      countIdle: (wantedCount: number) => this.#idleBeside(worker, wantedCount).length,
+      helpWanted: (wanted: HelpWanted) => this.help.send(worker, wanted, this.#idleBeside(worker, wanted.count)),
       evaluateSteps: (call: StepsCall) => this.#evaluateSteps(worker, call),
       metadataOf: (asked: Parameters<QueryListener['metadataOf']>[0]) => ingester.call('metadataOf', asked),
       ruleReports: this.#options.ruleReports,
@@ -205,7 +216,7 @@ export class QueryPool {
     const [oldest] = this.#forClients;
     if (worker === oldest || !this.#workers.has(worker)) return;
     const leftMs = this.#neededMs + unneededMsMax - clock.monotonicMs();
-    if (leftMs > 0 || worker.isLent || worker.activeCount + worker.answersCount > 0)
+    if (leftMs > 0 || worker.isLent || this.help.isHelping(worker) || worker.activeCount + worker.answersCount > 0)
       return void clock.setTimer(Math.max(leftMs, secondMs), () => this.#endWhenIdle(worker));
     this.#workers.delete(worker);
     void worker.handle.terminate();
@@ -411,15 +422,19 @@ export class QueryPool {
     return hasOthers && hasRoom && !this.#isClosed ? this.#spawn(pace) : usual;
   }
 
-  /** Idle workers that could help. If there are none, this starts another worker for later calls. */
-  #idleBeside(worker: QueryWorker): QueryWorker[] {
+  /** Idle workers that could help. If they and the starting ones are fewer than `wantedCount`, this starts more for later calls. */
+  #idleBeside(worker: QueryWorker, wantedCount = 1): QueryWorker[] {
     this.#neededMs = this.#options.clock.monotonicMs();
     if (this.waitingCount > 0) return [];
-    const idle = this.#forClients.filter(
-      (each) => each !== worker && each.isOpen && !each.isLent && each.activeCount === 0,
-    );
-    if (idle.length === 0) this.#spawnIfRoom();
-    return idle;
+    const unused = this.#forClients.filter((each) => each !== worker && !each.isLent && each.activeCount === 0);
+    for (let count = unused.length; count < wantedCount && this.#hasRoom; count++) this.#spawn();
+    return unused.filter(({ isOpen }) => isOpen);
+  }
+
+  /** Workers for rules need a processor too. */
+  get #unusedCount(): number {
+    const busyCount = [...this.#workers].filter(({ activeCount, isLent }) => activeCount > 0 || isLent).length;
+    return this.#options.start.memory.queryWorkersMax - busyCount;
   }
 
   /** An idle worker for one read of another member, if there is one. The oldest always stays with this node's queries. */
@@ -428,6 +443,7 @@ export class QueryPool {
     const worker = oldest && this.#idleBeside(oldest).find(({ answersCount }) => answersCount === 0);
     if (!worker?.replicaPeer) return undefined;
     worker.isLent = true;
+    this.help.makeWayFor(worker);
     this.loansCount++;
     return { peer: worker.replicaPeer, giveBack: () => (worker.isLent = false) };
   }
@@ -458,6 +474,7 @@ export class QueryPool {
   ): Promise<Answer> {
     const { clock } = this.#options;
     if (worker.activeCount++ === 0) worker.busySinceMs = clock.monotonicMs();
+    this.help.makeWayFor(worker);
     const stuck = clock.setTimer(queryTimeoutMs + queryStuckMs, () => this.#endStuck(worker, call, traceId));
     try {
       return await answer;

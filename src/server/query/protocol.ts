@@ -72,6 +72,18 @@ export interface StepsMessage {
   readonly seriesLoadedCount: number;
 }
 
+/** A query could use `count` helpers for its rows, during one round of its worker's RowBoard. */
+export interface HelpWanted {
+  readonly board: SharedArrayBuffer;
+  readonly round: number;
+  readonly count: number;
+}
+
+export interface HelpCall extends Omit<HelpWanted, 'count'> {
+  /** Memory of a QueryProgress, which the main thread cancels if it needs the worker for something else. */
+  readonly recall: SharedArrayBuffer;
+}
+
 export interface TypedCall extends Pick<QueryCall, 'id' | 'tenants' | 'queuedMs' | 'subqueryStepMs'> {
   readonly queries: readonly TypedQuery[];
   /** A query that has computed for this long is given up. Undefined: none is. */
@@ -90,14 +102,17 @@ export type QueryHandlers = {
   readonly next: (argument: { readonly id: number }) => AnswerChunk;
   readonly drop: (argument: { readonly id: number }) => void;
   readonly evaluateSteps: (call: StepsCall) => Promise<StepsMessage>;
+  /** Resolves to the number of batches that the worker has delivered. */
+  readonly help: (call: HelpCall) => Promise<number>;
   /** Answers at least the first query; `slow` ends the list. Throws RULES_UNAVAILABLE, and READ_INCOMPLETE in a minority. */
   readonly evaluate: (call: TypedCall) => Promise<(TypedResult | 'slow')[]>;
 };
 
 /** Calls that the main thread serves for a query worker. */
 export type QueryListener = {
-  /** Number of other workers that are idle. */
-  readonly countIdle: () => number;
+  /** Number of other workers that are idle. If they are fewer than the query could use, more are started. */
+  readonly countIdle: (wantedCount: number) => number;
+  readonly helpWanted: (wanted: HelpWanted) => void;
   /** Lets another worker evaluate these steps. Undefined: no worker did. */
   readonly evaluateSteps: (call: StepsCall) => Promise<StepsMessage | undefined>;
   readonly metadataOf: (argument: {

@@ -117,6 +117,7 @@ export class NodeReporter {
       queriesWaitingCount: queries.waitingCount,
       queryWorkerRespawnsCount: queries.respawnsCount,
       queryPartsSharedCount: queries.partsSharedCount,
+      queryHelpsCount: queries.help.helpsCount,
       queryWorkerLoansCount: queries.loansCount,
       writeQueueBytes: writeRoom.heldBytes,
     };

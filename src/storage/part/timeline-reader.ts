@@ -18,8 +18,13 @@ interface Singles extends Cached {
 /** The cache learns of them in steps. */
 const singlesPerStep = 16;
 
-/** A column with at most this many timestamps is decoded each time. That is faster than to make an array for it, and to cache that. */
-const shortColumnMax = 64;
+/**
+ * A column with at most this many timestamps is decoded each time. That is faster than to make an array for it, and to cache that. It covers
+ * a flushed window of containers, which each have a column of their own and would only push each other out of the cache.
+ */
+const shortColumnMax = 512;
+/** See `#keepsShortSingles`. */
+const shortSingleMax = 64;
 /** A short column is kept after all if more series of a query than this have it, as those of a large target do. */
 const shortDecodingsMax = 8;
 const noTimes = new Float64Array();
@@ -155,7 +160,7 @@ export class TimelineReader {
     const view = this.#makeView(timeline, startMs, endMs);
     if (key !== undefined) this.#caches.samples.set(key, view);
     else {
-      const isWorthKeeping = this.#keepsShortSingles || (view.pieces[0]?.samplesCount ?? 0) > shortColumnMax;
+      const isWorthKeeping = this.#keepsShortSingles || (view.pieces[0]?.samplesCount ?? 0) > shortSingleMax;
       if (!timeline.view && isWorthKeeping) this.#keepSingle(timelineId, timeline);
       this.#lastId = timelineId;
       this.#lastSingle = timeline;

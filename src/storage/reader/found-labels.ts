@@ -1,6 +1,6 @@
 // Collects the results of a label lookup from parts and head, in order and without duplicates. With a limit, it keeps only the first ones.
 // The memory that it keeps counts against the query's limit.
-import { sortChecked, throttled } from '../../base/index.ts';
+import { sortChecked, throttled, TimbalaError } from '../../base/index.ts';
 import { compareUtf8, Labels, LabelsSet } from '../../model/index.ts';
 import { labelsBytesUsual, listedBytes, longTextBytes } from '../label-memory.ts';
 import type { ReadControl } from './view.ts';
@@ -29,6 +29,9 @@ export const labelSets: Kind<Labels> = {
   compare: (a, b) => Labels.compare(a, b),
 };
 
+/** A Set holds few more, whatever memory the query has. */
+const itemsCountMax = 16_000_000;
+
 export class Found<Item> {
   readonly #kind: Kind<Item>;
   readonly #limit: number;
@@ -48,6 +51,8 @@ export class Found<Item> {
   add(item: Item): void {
     this.#tick();
     if (this.#known.has(item)) return;
+    if (this.#kept.length === itemsCountMax)
+      throw new TimbalaError('QUERY_TOO_MUCH_MEMORY', `a list can have ${itemsCountMax} entries; narrow its selectors, or set a limit`);
     this.#control.addBytes(this.#kind.bytesOf(item));
     this.#known.add(item);
     if (this.#kept.push(item) > 2 * this.#limit) this.#keepFirst();

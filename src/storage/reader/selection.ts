@@ -10,6 +10,7 @@ import { isCurrent, mendList } from './list-mending.ts';
 import { type MergedSeries, SelectionReader } from './merged-series.ts';
 import { membersWithin, roundedRange } from './part-members.ts';
 import type { PartitionFilter } from './partition-filter.ts';
+import { PortableSelection } from './portable-series.ts';
 import type { CachedList } from './series-list-cache.ts';
 import { lastIndexOf, lastSourceOf, type SeriesPlaces, uniteSeries } from './series-list.ts';
 import type { SourceOpener } from './source-opener.ts';
@@ -108,21 +109,26 @@ function probeLabels({ store, parts, check }: Search, byPart: readonly ArrayLike
 }
 
 function seriesOf(
-  { store, view, horizon }: Search,
+  search: Search,
   { startMs, endMs }: ReadRequest,
   sources: readonly Source[],
   { places, facts }: CachedList,
   labels: ListLabels,
 ): MergedSeries[] {
+  const { store, view, horizon, parts } = search;
+  const [range, hasKeys] = [{ startMs, endMs }, endMs - startMs > unkeyedMsMax];
+  // A helper would wait for the bucket.
+  const isLocal = parts.every((entry) => !store.part(entry).meta.moved);
   // The horizon of a series is looked up once, and not for each part as its deletes are.
   const horizons = store.horizons(view.catalog, horizon);
   const reader = new SelectionReader({
     sources,
     places,
-    range: { startMs, endMs },
+    range,
     fingerprintOf: (series) =>
       new Uint8Array(labels.fingerprints().buffer, fingerprintBytes * series, fingerprintBytes),
-    keys: endMs - startMs > unkeyedMsMax ? new TimestampKeys() : undefined,
+    portable: isLocal ? new PortableSelection(search, { sources, places, range, hasKeys }) : undefined,
+    keys: hasKeys ? new TimestampKeys() : undefined,
     horizonMsOf: startMs < horizons.latestMs ? (series) => horizons.of(labels.of(series)) : undefined,
   });
   return withColumns(reader.series(labels), labels, facts);

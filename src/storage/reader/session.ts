@@ -15,6 +15,7 @@ import { type DamagedParts, missing } from './damaged-parts.ts';
 import { LabelLookup, type ReadLabelRequest } from './label-lookup.ts';
 import { type MergedSeries, type ReplicaSeries, SelectionReader } from './merged-series.ts';
 import type { OpenStore } from './open-store.ts';
+import { unpackSeries } from './portable-series.ts';
 import { type ReadRequest, selectSeries } from './selection.ts';
 import { countSeries } from './series-estimate.ts';
 import { uniteFingerprints } from './series-list.ts';
@@ -124,6 +125,12 @@ export class ReadSession {
       return selectSeries(search, shown, filter, this.#sources);
     };
     return Promise.all(requests.map((request) => this.#search(request, control, select)));
+  }
+
+  /** Gives the series that a selection of another thread has packed, while this session is open (portable-series.ts). */
+  async unpacker(): Promise<(words: Uint32Array) => MergedSeries[]> {
+    const view = await this.#open();
+    return (words) => unpackSeries(this.#store, view, words);
   }
 
   /** For each request, about the most series that one window or generation has. */
