@@ -130,6 +130,7 @@ export const gateFiles = [
   'test/promql/push-down.long.test.ts',
   'test/promql/storage.long.test.ts',
   'test/shortcuts/cluster.long.test.ts',
+  'test/shortcuts/panels.long.test.ts',
   'test/shortcuts/storage.long.test.ts',
   'test/view/combinations.long.test.ts',
   'test/view/conflicts.long.test.ts',

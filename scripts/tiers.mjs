@@ -97,4 +97,6 @@ export const nightlyStages = (seed) => [
   ['trial neighbour'],
   ['trial crowd'],
   ['trial typing'],
+  ['trial queries helpers'],
+  ['trial queries large'],
 ];

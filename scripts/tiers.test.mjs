@@ -54,6 +54,8 @@ test('every file with tests is in a tier', () => {
   const installs = [...parts, ...parts.flatMap(importedBy)].map((part) => `test/install/${part}.ts`);
   const entries = Object.values(trials).map(({ entry }) => `test/${entry}`);
   const run = new Set([...testFolders.flatMap(testFilesIn), ...installs, ...entries]);
+  // This one needs a network of its own, which a test file makes for it.
+  if (read('test/scrape/aws.long.test.ts').includes('aws-inside.ts')) run.add('test/scrape/aws-inside.ts');
   const listed = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], { cwd: root });
   const hasTests = (file) =>
     file.includes('.test.') || (/\.(?:tsx?|mjs)$/.test(file) && /^(?:await )?(?:test|suite)\(/m.test(read(file)));

@@ -55,6 +55,11 @@ export const trials: Readonly<Record<string, Trial>> = {
     usage: '',
     proves: 'a write and a query take less than a second beside 10,200 clients that stand still',
   },
+  queries: {
+    entry: 'e2e/heavy-queries-main.ts',
+    usage: 'helpers|large',
+    proves: 'helpers take a quarter off the latency of a heavy query; a node with 24 GiB sums four million series',
+  },
   neighbour: {
     entry: 'tenants/neighbour.ts',
     usage: '',

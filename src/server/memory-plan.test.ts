@@ -83,9 +83,15 @@ test('a number of lanes that the operator sets holds, if there is memory for it'
 test('queries of a large machine get fixed sizes, and not more', () => {
   const plan = planMemory(64 * gib, 4);
   assert.equal(plan.queryCacheBytesMax, 256 * mib);
-  assert.equal(plan.queryBudget.queryBytesMax, gib);
+  assert.equal(plan.queryBudget.queryBytesMax, planMemory(512 * gib, 4).queryBudget.queryBytesMax);
   assert.equal(plan.queriesActiveMax, 20);
   assert.equal(plan.queryWorkersMax, 2);
+});
+
+test('the limit of one query grows with the memory, and not with the processors', () => {
+  const limitsOf = (processorsCount: number): number[] =>
+    [8, 24, 64].map((count) => Math.round(planMemory(count * gib, processorsCount).queryBudget.queryBytesMax / mib));
+  for (const count of [2, 32]) assert.deepEqual(limitsOf(count), [1167, 3186, 4915]);
 });
 
 test('fronts need eight processors and some memory, and their caches hold 30 million series on a large machine', () => {

@@ -1,5 +1,5 @@
-// The binding of the rows kernel, which computes a selector, `irate`, `rate` or `increase` of one series at all steps. An instance belongs to
-// one thread, and keeps nothing between calls.
+// The binding of the rows kernel, which computes a selector, `irate`, `rate` or `increase` of one series at all steps. An instance belongs
+// to one thread, and keeps nothing between calls.
 
 /** Must equal `initialMemory` in scripts/build-kernels.mjs. */
 const pagesCount = 3;

@@ -97,3 +97,17 @@ suite('the memory that a query is charged for labels', () => {
     assert.ok(series.bytes < 1000 * 3 * partsCount, `${series.bytes} bytes for series`);
   });
 });
+
+test('a list with a limit takes nothing from parts whose series all come after it', async () => {
+  const { storage, clock } = await openParts(10);
+  const session = storage.reader.openSession();
+  let addedCount = 0;
+  const control = { check: () => undefined, addBytes: (count: number) => void (addedCount += Number(count > 0)) };
+  const found = await clock.runUntil(session.series({ ...everything, limit: 100 }, control));
+  session.close();
+  assert.deepEqual(
+    found.slice(0, 100).map((labels) => labels.get('id').slice(-6)),
+    Array.from({ length: 100 }, (_, series) => idOf(series)),
+  );
+  assert.ok(addedCount <= 201, `${addedCount} label sets were kept`);
+});

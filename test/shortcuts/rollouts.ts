@@ -27,7 +27,31 @@ export const expressions = [
   'sum(rare) or vector(0)',
 ];
 
+/** As Kubernetes' dashboards have them: joins, groups of one series, and buckets that seldom change. */
+export const panels = [
+  'sum by (pod) (irate(orders_total[1m])) * on (pod) group_left (node) topk by (pod) (1, pod_info)',
+  'sum by (node) (increase(orders_total[2m]) * on (pod) group_left (node) max by (pod, node) (pod_info))',
+  'rate(orders_total[1m]) / ignoring (node) pod_info',
+  'avg by (zone) (orders_total) unless on (zone) min by (zone) (pod_info{node="n1"})',
+  'bottomk by (zone) (1, rate(orders_total[3m] offset 1m))',
+  'histogram_quantile(0.9, sum by (le, zone) (rate(wait_bucket[2m])))',
+  'increase(wait_bucket{zone!="west"}[1m])',
+  'label_replace(pod_info, "host", "host-$1", "node", "n([01])")',
+  'count by (host) (label_replace(pod_info, "host", "$1", "node", "(.*)"))',
+  'label_join(pod_info{pod=~"[0-5].*"}, "zone", "/", "zone", "node")',
+  'quantile_over_time(0.5, orders_total[2m]) > bool on (pod) orders_total offset 40s',
+];
+
+/** The labels of the series of a metric, besides those of their pod. */
+function seriesOf(metric: string, { node }: Pod): Record<string, string>[] {
+  if (metric === 'wait_bucket') return ['1', '2', '4', '8', '+Inf'].map((le) => ({ le }));
+  return [metric === 'pod_info' ? { node } : {}];
+}
+
 interface Pod {
+  readonly node: string;
+  /** Some pods share their timestamps with no other. */
+  readonly earlyMs: number;
   readonly labels: Readonly<Record<string, string>>;
   /** The values of the replica label. */
   readonly servers: readonly string[];
@@ -52,8 +76,10 @@ export class Rollouts {
     const random = this.#random;
     return {
       labels: { pod: `${random.below(10)}-${this.#podsCount++}`, zone: pick(random, ['', 'east', 'west']) },
+      node: `n${random.below(3)}`,
+      earlyMs: random.below(2) * random.below(5 * secondMs),
       servers: pick(random, [[''], [''], ['a', 'b']]),
-      metrics: ['orders_total', ...pick(random, [[], ['latency'], ['latency', 'rare']])],
+      metrics: ['orders_total', 'pod_info', 'wait_bucket', ...pick(random, [[], ['latency'], ['latency', 'rare']])],
       count: 0,
     };
   }
@@ -65,16 +91,25 @@ export class Rollouts {
     const ending = this.#pods[random.below(3 * this.#pods.length)];
     const all = this.#pods.flatMap((pod) => {
       const counts = timesMs.map(() => (pod.count += random.below(9)));
-      const scrapesOf = (metric: string, earlyMs: number): Scrape[] =>
+      const scrapesOf = (metric: string, earlyMs: number, isIdle: boolean): Scrape[] =>
         timesMs.map((timeMs, index) => ({
           timeMs: timeMs - earlyMs,
           kind: pod === ending && timeMs === this.timeMs ? 'stale' : metric === 'latency' ? 'histogram' : 'float',
-          value: counts[index] as number,
+          value: isIdle ? 1 : (counts[index] as number),
           startMs: 0,
         }));
       return pod.metrics.flatMap((metric) =>
-        pod.servers.map((server, rank) =>
-          sentSeries({ __name__: metric, __replica__: server, ...pod.labels }, scrapesOf(metric, rank * secondMs)),
+        seriesOf(metric, pod).flatMap((own) =>
+          pod.servers.map((server, rank) =>
+            sentSeries(
+              { __name__: metric, __replica__: server, ...pod.labels, ...own },
+              scrapesOf(
+                metric,
+                pod.earlyMs + rank * secondMs,
+                Object.values(own).some((value) => value !== '+Inf'),
+              ),
+            ),
+          ),
         ),
       );
     });

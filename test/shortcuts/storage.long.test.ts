@@ -3,22 +3,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gib, mib, minuteMs, SeededRandom } from '../../src/base/index.ts';
-import { ListFacts, Matcher, type Tenants } from '../../src/model/index.ts';
+import type { ListFacts, Tenants } from '../../src/model/index.ts';
 import { createInlineChannel } from '../../src/ports/index.ts';
 import { LimitedQueryControl, PromqlEngine, ReplicaLabels, seriesView } from '../../src/promql/index.ts';
 import { planMemory } from '../../src/server/memory-plan.ts';
 import { newLedgerMemory } from '../../src/server/query/ledger.ts';
 import { QueryMemory, SharedQueryControl } from '../../src/server/query/memory.ts';
 import { type Session, TypedCalls } from '../../src/server/query/typed-calls.ts';
-import { encodeSelectors } from '../../src/storage/index.ts';
 import { type CachedList, SeriesListCache } from '../../src/storage/reader/series-list-cache.ts';
-import { wrapSnappy } from '../../src/wire/index.ts';
 import type { World } from '../crash/world.ts';
-import { encodeSymbolizedRequest } from '../fixtures/wasm/wire-symbols.ts';
 import { openStore } from '../long-range/store.ts';
 import { casesCount, testSeeds } from '../support/seeds.ts';
 import { pick } from '../view/targets.ts';
-import { expressions, intervalMs, Rollouts } from './rollouts.ts';
+import { expressions, Rollouts } from './rollouts.ts';
+import { disturb, NoCache, scrape } from './store.ts';
 
 const engine = new PromqlEngine();
 const replicaLabels = new ReplicaLabels();
@@ -31,13 +29,6 @@ class ForgetfulCache extends SeriesListCache {
 
   override labelsOf(list: CachedList): ReturnType<SeriesListCache['labelsOf']> {
     return this.hitsCount++ % 3 === 0 ? super.labelsOf(list) : undefined;
-  }
-}
-
-/** Keeps no list, and gives none facts. */
-class NoCache extends SeriesListCache {
-  override add(...[, found]: Parameters<SeriesListCache['add']>): CachedList {
-    return { ...found, id: 0, facts: new ListFacts(), known: { columns: new Map() }, resize() {} };
   }
 }
 
@@ -84,36 +75,6 @@ async function panelOf({ storage, clock }: World, text: string, tenants: Tenants
   const query = { text, startMs: clock.nowMs() - 3 * minuteMs, endMs: clock.nowMs(), stepMs: minuteMs };
   const asked = engine.rangeQuery(query, viewOf(session, { tenants }), new LimitedQueryControl());
   return clock.runUntil(asked.catch(String)).finally(() => session.close());
-}
-
-async function scrape(
-  { storage, clock }: World,
-  byTenant: Record<string, Rollouts>,
-  scrapesCount: number,
-): Promise<void> {
-  await clock.advance(scrapesCount * intervalMs);
-  for (const [tenant, pods] of Object.entries(byTenant))
-    await clock.runUntil(
-      storage.ingester.write(wrapSnappy(encodeSymbolizedRequest(pods.advance(scrapesCount))), 2, tenant),
-    );
-}
-
-function disturb(
-  { storage: { ingester, compactor }, clock }: World,
-  random: SeededRandom,
-  step: number,
-): Promise<unknown> {
-  const zone = pick(random, ['east', 'west']);
-  const endMs = clock.nowMs() - random.below(3 * minuteMs);
-  const selectors = encodeSelectors([[new Matcher('zone', '=', zone)]]);
-  const entries = [{ selector: JSON.stringify([['zone', '=', zone]]), keepMs: 20 * minuteMs }];
-  const event = pick<() => Promise<unknown>>(random, [
-    () => ingester.flushNow(),
-    () => compactor.compactNow(),
-    () => ingester.delete([{ id: String(step).padStart(32, '0'), selectors, startMs: endMs - 4 * minuteMs, endMs }]),
-    () => compactor.wantRetention({ documentVersion: step, entries }),
-  ]);
-  return clock.runUntil(event());
 }
 
 async function compare(seed: number, cache: ForgetfulCache): Promise<void> {

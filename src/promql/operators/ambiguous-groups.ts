@@ -37,7 +37,7 @@ interface OneSeries {
 
 type WorkingRows = Readonly<Record<'manyRow' | 'oneRow' | 'row', Row>>;
 
-export class GroupEvaluator {
+export class AmbiguousGroups {
   readonly #matching: VectorMatching;
   readonly #sides: Sides;
   readonly #combine: Combine;

@@ -1,8 +1,8 @@
 // The contents of a slot of the board (row-board.ts). The owner writes a task and some stored series, and a helper replaces them by their
 // rows. Both threads run the same build, so this is no format that must last.
 //
-// request  {bytes of the task u32, words of the series u32, the task as JSON, padded to 4, the series as the storage has packed them}
-// rows     {values f64 of each series and step, counts u32 of each series, presence u8 of each series and step}
+// request  {bytes of the task u32, words of the series u32, the task as JSON, padded to 4, the series as the storage has packed them}.
+// rows     {values f64 of each series and step, counts u32 of each series, presence u8 of each series and step}.
 import { utf8Text } from '../../base/index.ts';
 import { type EngineKernels, newEvaluation } from '../operators/evaluation.ts';
 import { Row } from '../operators/operator.ts';

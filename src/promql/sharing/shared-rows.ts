@@ -1,6 +1,6 @@
-// Lets idle threads compute rows for a heavy query (docs/decisions/0058-helpers.md). When an operator announces which series it will read of
-// a selector or a range function, they are cut into batches, and the next few are offered on the board. The query still reads every row
-// in its own order, so its answer has the same bits with any number of helpers, and with none.
+// Lets idle threads compute rows for a heavy query (docs/decisions/0058-row-helpers.md). When an operator announces which series it will
+// read of a selector or a range function, they are cut into batches, and the next few are offered on the board. The query still reads every
+// row in its own order, so its answer has the same bits with any number of helpers, and with none.
 import { secondMs } from '../../base/index.ts';
 import type { Evaluation } from '../operators/evaluation.ts';
 import type { Row, VectorOperator } from '../operators/operator.ts';
@@ -17,9 +17,9 @@ export interface RowHelpers {
 }
 
 /** Below this, a helper costs more CPU time than the wait that it saves is worth. */
-const heavyNsUsual = 40e6;
+const heavyNsUsual = 64e6;
 /** A batch takes about a millisecond. So a helper is soon free for other work, and the owner never waits long. */
-const batchesPerHeavy = 40;
+const batchesPerHeavy = 64;
 /** Each further helper needs this many batches, because the owner's own part does not shrink. */
 const batchesPerHelper = 10;
 const batchSeriesMax = 1024;
@@ -49,7 +49,8 @@ export class SharedRows implements RowSharing {
   }
 
   share(task: RowTask, stored: readonly SelectedSeries[], own: VectorOperator, evaluation: Evaluation): VectorOperator {
-    const seriesPerBatch = Math.ceil(this.#heavyNs / batchesPerHeavy / rowNs(task));
+    const batchesPerSeries = (rowNs(task) * batchesPerHeavy) / this.#heavyNs;
+    const seriesPerBatch = Math.ceil(1 / batchesPerSeries);
     const batchLength = Math.min(seriesPerBatch, batchSeriesMax, rowsCountMax(task.stepsCount));
     if (batchLength === 0 || stored.length <= 2 * seriesPerBatch || !stored[0]?.portable) return own;
     let feed: RowFeed | undefined;
@@ -59,7 +60,7 @@ export class SharedRows implements RowSharing {
       read: (index, row) => void (feed?.read(index, row) || own.read(index, row)),
       expect: (order) => {
         feed?.close();
-        const batchesCount = order.length / seriesPerBatch;
+        const batchesCount = order.length * batchesPerSeries;
         // Helpers that are there already also take less.
         if (batchesCount >= batchesPerHeavy)
           this.#board = this.#helpers.summon(Math.floor(batchesCount / batchesPerHelper));

@@ -1,5 +1,5 @@
-// The main thread's side of help with rows (row-helpers.ts): it sends idle workers to a heavy query, and recalls them. A helper still counts
-// as idle, and uses only a processor that no query, rule or read wants. So help never makes other work wait for more than one batch.
+// The main thread's side of help with rows (row-helpers.ts): it sends idle workers to a heavy query, and recalls them. A helper still
+// counts as idle, and uses only a processor that no query, rule or read wants. So help makes other work wait for one batch at most.
 import { reportIfBug, type RpcPeer } from '../../base/index.ts';
 import { QueryProgress } from './progress.ts';
 import type { HelpWanted, QueryHandlers } from './protocol.ts';

@@ -19,8 +19,8 @@ interface Singles extends Cached {
 const singlesPerStep = 16;
 
 /**
- * A column with at most this many timestamps is decoded each time. That is faster than to make an array for it, and to cache that. It covers
- * a flushed window of containers, which each have a column of their own and would only push each other out of the cache.
+ * A column with at most this many timestamps is decoded each time. That is faster than to make an array for it, and to cache that.
+ * It covers a flushed window of containers, which each have a column of their own and would only push each other out of the cache.
  */
 const shortColumnMax = 512;
 /** See `#keepsShortSingles`. */

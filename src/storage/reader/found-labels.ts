@@ -39,6 +39,8 @@ export class Found<Item> {
   readonly #tick = throttled(() => this.#control.check());
   readonly #kept: Item[] = [];
   #known: ReturnType<Kind<Item>['newSet']>;
+  /** The items up to this one fill the limit. */
+  #last: Item | undefined;
 
   constructor(kind: Kind<Item>, limit: number | undefined, control: ReadControl) {
     this.#kind = kind;
@@ -47,19 +49,25 @@ export class Found<Item> {
     this.#known = kind.newSet();
   }
 
-  /** Throws if the query would use too much memory, or must stop. */
-  add(item: Item): void {
+  /** Returns false if the limit leaves no room for the item, and so for any later one. Throws if the query must stop, or lacks memory. */
+  add(item: Item): boolean {
     this.#tick();
-    if (this.#known.has(item)) return;
+    if (this.#last !== undefined && this.#kind.compare(item, this.#last) > 0) return false;
+    if (this.#known.has(item)) return true;
     if (this.#kept.length === itemsCountMax)
-      throw new TimbalaError('QUERY_TOO_MUCH_MEMORY', `a list can have ${itemsCountMax} entries; narrow its selectors, or set a limit`);
+      throw new TimbalaError(
+        'QUERY_TOO_MUCH_MEMORY',
+        `a list can have ${itemsCountMax} entries; narrow its selectors, or set a limit`,
+      );
     this.#control.addBytes(this.#kind.bytesOf(item));
     this.#known.add(item);
     if (this.#kept.push(item) > 2 * this.#limit) this.#keepFirst();
+    return true;
   }
 
   #keepFirst(): void {
     for (const item of this.sorted().splice(this.#limit)) this.#control.addBytes(-this.#kind.bytesOf(item));
+    this.#last = this.#kept.at(-1);
     this.#known = this.#kind.newSet();
     for (const item of this.#kept) this.#known.add(item);
   }

@@ -65,14 +65,15 @@ export class LabelLookup {
     return found.sorted();
   }
 
-  async #addSeries(found: Found<Labels>, members: Uint32Array, lookUp: MemberLookup, limit = Infinity): Promise<void> {
+  /** `limit` is given only if the members are in label order. */
+  async #addSeries(found: Found<Labels>, members: Uint32Array, lookUp: MemberLookup, limit?: number): Promise<void> {
     const { store, check } = this.#search;
-    for (let place = 0, count = 0; place < members.length && count < limit; place++) {
+    for (let place = 0, count = 0; place < members.length && count < (limit ?? Infinity); place++) {
       if (place % seriesPerBreath === 0) await store.breathe().then(check);
       const member = members[place] as number;
       if (lookUp.isDeleted(member, this.#request)) continue;
       count++;
-      found.add(lookUp.labels(member));
+      if (!found.add(lookUp.labels(member)) && limit !== undefined) return;
     }
   }
 

@@ -1,6 +1,6 @@
 // The labels of a list for one query. They are read only when the query asks for them, and each series from its last source: the head, if
-// that has it. What was read stays with the cached list. The reads check the query's control and count their memory in it, so that any
-// loop over the labels of a selection ends with its query.
+// that has it. Labels that were read stay with the cached list. The reads check the query's control and count their memory in it, so that
+// any loop over the labels of a selection ends with its query.
 import { throttled } from '../../base/index.ts';
 import {
   addNames,
@@ -114,7 +114,11 @@ export class ListLabels implements ListColumns {
   names(): readonly string[] {
     if (!this.#known.names) {
       const names = new Set<string>();
-      addNames(names, this.#count, (series) => this.of(series).pairs);
+      // Label sets that the cache cannot keep would only take the memory of the query.
+      const mayKeep = this.#options.cache.mayKeepLabels(labelsBytesUsual * this.#count);
+      const labelsAt = (series: number): Labels =>
+        mayKeep ? this.of(series) : (this.#tick(), this.#storedLabels(series));
+      addNames(names, this.#count, (series) => labelsAt(series).pairs);
       this.#known.names = [...names];
       this.#options.list.resize();
     }

@@ -7,14 +7,14 @@ import type { PartEntry } from '../manifest/manifest-edit.ts';
 import { compareLabelBytes } from '../index/label-rows.ts';
 import type { GenerationView } from '../protocol.ts';
 import type { PartitionFilter } from './partition-filter.ts';
-import type { FoundList } from './series-list-cache.ts';
+import type { StoredList } from './series-list-cache.ts';
 import { lastIndexOf, lastSourceOf, type SeriesPlaces } from './series-list.ts';
 import type { Search } from './view.ts';
 
 /** The search for one new series costs as much as to sort several. */
 const joinedShareMax = 1 / 4;
 
-export interface MendedList extends Pick<FoundList, 'places' | 'members'> {
+export interface MendedList extends Pick<StoredList, 'places' | 'members'> {
   /** By series: its index in the outdated list, or -1. */
   readonly origins: Int32Array;
 }
@@ -32,14 +32,14 @@ interface Newcomer {
 
 const bytesOf = (refs: Uint32Array): Uint8Array => new Uint8Array(refs.buffer, refs.byteOffset, refs.byteLength);
 
-export function isCurrent(list: FoundList, inHeads: readonly Uint32Array[]): boolean {
+export function isCurrent(list: StoredList, inHeads: readonly Uint32Array[]): boolean {
   return list.inHeads.every((refs, i) => Buffer.compare(bytesOf(refs), bytesOf(inHeads[i] as Uint32Array)) === 0);
 }
 
 /** `inHeads`: as in the list, but of now. Undefined if a new list is better. Throws PART_CORRUPT. */
 export function mendList(
   search: Search,
-  list: FoundList,
+  list: StoredList,
   inHeads: readonly Uint32Array[],
   filter: PartitionFilter | undefined,
 ): MendedList | undefined {
@@ -75,7 +75,7 @@ function difference(before: Uint32Array, now: Uint32Array): { joined: Uint32Arra
 
 function locate(
   { store, parts, generations }: Search,
-  { places, members }: FoundList,
+  { places, members }: StoredList,
   labelBytes: Uint8Array,
 ): Pick<Newcomer, 'at' | 'isListed'> {
   let low = 0;
@@ -97,7 +97,7 @@ function locate(
 
 /** `left`: by source, the references that it has lost; undefined for a part. */
 function rebuilt(
-  { places, members }: FoundList,
+  { places, members }: StoredList,
   newcomers: readonly Newcomer[],
   left: readonly (ReadonlySet<number> | undefined)[],
 ): MendedList | undefined {
@@ -138,7 +138,7 @@ class ListBuilder {
 
   constructor(
     { firstPlace, placeSource }: SeriesPlaces,
-    members: FoundList['members'],
+    members: StoredList['members'],
     newcomers: readonly Newcomer[],
   ) {
     const placesMax = placeSource.length + newcomers.length;

@@ -1,4 +1,5 @@
-// Selects the series of a request: from the cache of lists, by mending a list there, or from the indexes of parts and heads. It decodes no labels (list-labels.ts).
+// Selects the series of a request: from the cache of lists, by mending a list there, or from the indexes of parts and heads.
+// It decodes no labels (list-labels.ts).
 //
 // A damaged part can be left out only while the query selects. So each selection reads the blocks that hold its labels.
 import { minuteMs } from '../../base/index.ts';

@@ -10,7 +10,7 @@ import { listedBytes } from '../label-memory.ts';
 import type { SeriesPlaces } from './series-list.ts';
 
 /** What is needed to read the series of a list again. */
-export interface FoundList {
+export interface StoredList {
   readonly places: SeriesPlaces;
   /** For each source, the positions in the part or the references in the head, in the order of their labels. */
   readonly members: readonly Uint32Array<ArrayBufferLike>[];
@@ -31,7 +31,7 @@ export interface KnownLabels {
   fingerprints?: Int32Array;
 }
 
-export interface CachedList extends FoundList {
+export interface CachedList extends StoredList {
   readonly id: number;
   readonly facts: ListFacts;
   readonly known: KnownLabels;
@@ -89,7 +89,7 @@ export class SeriesListCache {
     return this.#lists.get(key)?.list;
   }
 
-  add(key: string, found: FoundList): CachedList {
+  add(key: string, found: StoredList): CachedList {
     const outdated = this.#lists.peek(key);
     if (outdated) this.#labels.delete(outdated.list.id);
     const id = this.#nextId++;
@@ -113,6 +113,10 @@ export class SeriesListCache {
       this.#lists.delete(key);
       this.#labels.delete(list.id);
     }
+  }
+
+  mayKeepLabels(bytes: number): boolean {
+    return bytes <= this.#labels.maxSize;
   }
 
   labelsOf({ id }: CachedList): ReadLabels | undefined {
