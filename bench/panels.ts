@@ -5,7 +5,7 @@ import { minuteMs, windowMs } from '../src/base/index.ts';
 import { ServerProcess } from '../test/support/processes.ts';
 import { cpuMeter } from '../test/support/usage.ts';
 import { openClient } from './load/client.ts';
-import { KubernetesSite, siteIntervalMs } from './load/kubernetes-site.ts';
+import { dashboardsLayout, KubernetesSite, siteIntervalMs } from './load/kubernetes-site.ts';
 import { sendTo } from './load/sender.ts';
 import { panelQueries } from './panel-queries.ts';
 import type { Peer } from './peer.ts';
@@ -91,7 +91,7 @@ async function restarted({ peer, server, directory }: Started): Promise<Started>
 }
 
 async function measureRound(options: BenchOptions, group: readonly Started[], names: RegExp, into: Measurements) {
-  const site = new KubernetesSite(options.seed, options.scale, loadEndMs - windowMs);
+  const site = new KubernetesSite(options.seed, dashboardsLayout(options.scale), loadEndMs - windowMs);
   progress(`Q7: loading ${site.seriesCount} series`);
   for (let sent = 0; sent < loadedScrapesCount; sent += scrapesPerBody) await scrape(group, site, scrapesPerBody);
   const now = (): number => site.timeMs;

@@ -7,7 +7,7 @@ import { type Server, ServerRoom, startAll } from '../test/day/servers.ts';
 import type { Ending } from '../test/scrape/support.ts';
 import { removeDirectory } from '../test/support/processes.ts';
 import { metricsAt } from './node-calls.ts';
-import type { Version } from './run.ts';
+import type { BenchOptions, Version } from './run.ts';
 import { Store, type StoreKind } from './stores.ts';
 
 /** Costs depend on the age of the current window. The last hour and the five minutes before it fit into one of this age. */
@@ -20,6 +20,23 @@ export interface Spent {
   /** Between the processes, without writes and repair. */
   readonly bytes: number;
   readonly requestsCount: number;
+}
+
+export interface Trial {
+  readonly site: WideSite;
+  readonly options: BenchOptions;
+  readonly t: Ending;
+  add(what: string, unit: string, value: number): void;
+}
+
+/** Reports the cost of one of `repeatsCount` equal pieces of work. Returns the CPU time of them all. */
+export function report({ add }: Pick<Trial, 'add'>, { cpuMs, bytes, requestsCount }: Spent, repeatsCount = 1): number {
+  const totalMs = cpuMs.reduce((sum, each) => sum + each);
+  add('CPU time of all', 'ms', totalMs / repeatsCount);
+  add('CPU time of the busiest', 'ms', Math.max(...cpuMs) / repeatsCount);
+  add('bytes between members', 'kB', bytes / 1e3 / repeatsCount);
+  add('requests between members', 'requests', requestsCount / repeatsCount);
+  return totalMs;
 }
 
 export class WideSite {

@@ -1,29 +1,21 @@
-// W1 to W3: what queries and rules cost with more members than copies, while samples arrive. Sites run one after the other, because two
+// W1 to W4: what queries and rules cost with more members than copies, while samples arrive. Sites run one after the other, because two
 // clusters of eight would take each other's processors.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dayMs, hourMs, minuteMs, secondMs } from '../src/base/index.ts';
-import { ordinarySize } from '../test/day/ordinary-load.ts';
-import { type Ending, withEnding } from '../test/scrape/support.ts';
+import { withEnding } from '../test/scrape/support.ts';
 import { PrometheusApi } from '../test/support/prometheus-api.ts';
 import { Containers, containersMetric, namespacesCount } from './load/containers.ts';
-import { DayTargets } from './load/day-targets.ts';
 import { send } from './load/sender.ts';
 import { progress, type Row } from './report.ts';
 import { type BenchOptions, Measurements, scaled, scrapeIntervalMs, type Version } from './run.ts';
 import type { StoreKind } from './stores.ts';
-import { type Spent, WideSite } from './wide-site.ts';
+import { measureRules } from './wide-rules.ts';
+import { report, type Trial, WideSite } from './wide-site.ts';
 
 const sizes = { 'one node': 1, 'three members': 3, 'eight members': 8 };
 const seriesPerWrite = 2000;
 const writeLagMs = 5 * secondMs;
 const yearsMs = 3650 * dayMs;
-
-interface Trial {
-  readonly site: WideSite;
-  readonly options: BenchOptions;
-  readonly t: Ending;
-  add(what: string, unit: string, value: number): void;
-}
 
 interface Panel {
   readonly query: string;
@@ -35,16 +27,6 @@ interface Panel {
 
 const timesUntil = (endMs: number, rangeMs: number, stepMs: number): number[] =>
   Array.from({ length: rangeMs / stepMs }, (_, index) => endMs - rangeMs + (index + 1) * stepMs);
-
-/** Reports the cost of one of `repeatsCount` equal pieces of work. Returns the CPU time of them all. */
-function report({ add }: Trial, { cpuMs, bytes, requestsCount }: Spent, repeatsCount = 1): number {
-  const totalMs = cpuMs.reduce((sum, each) => sum + each);
-  add('CPU time of all', 'ms', totalMs / repeatsCount);
-  add('CPU time of the busiest', 'ms', Math.max(...cpuMs) / repeatsCount);
-  add('bytes between members', 'kB', bytes / 1e3 / repeatsCount);
-  add('requests between members', 'requests', requestsCount / repeatsCount);
-  return totalMs;
-}
 
 /** Writes each series once in a scrape interval, from the one after `lastMs` on, until `signal`. */
 async function writeSteadily(
@@ -127,33 +109,32 @@ async function tenYears(trial: Trial): Promise<void> {
   await measurePanel(trial, containers, lastMs, { query, rangeMs: yearsMs, stepMs: 4 * dayMs, drawsCount: 10 });
 }
 
-/** The rules of kube-prometheus, over the targets of an ordinary day. Each round is one evaluation of all groups. */
-async function rules(trial: Trial): Promise<void> {
-  const { site, options, t } = trial;
-  const { store, servers } = site;
-  const size = await withEnding(ordinarySize);
-  const targets = await DayTargets.start(t, size);
-  const noRules = Object.fromEntries(Object.keys(size.moreRules).map((name) => [name, { groups: [] }]));
-  await send(store.queryUrl, targets.history(servers[0]?.shiftMs ?? 0));
-  for (const server of servers) server.takeFiles({ files: (port) => ({ ...targets.files(port), ...noRules }) });
-  // Members first compare the history and compile the code of scrapes. If that were subtracted, rules would seem cheap.
-  await sleep(6 * size.scrapeIntervalMs);
-  const usual = await site.spent(() => sleep(size.ruleIntervalMs));
-  trial.add('load without rules', 'cores', usual.cpuMs.reduce((sum, each) => sum + each) / usual.elapsedMs);
-  for (const server of servers) server.takeFiles(targets);
-  await sleep(2 * size.ruleIntervalMs);
-  for (let round = 0; round < options.rounds; round++) {
-    const before = await store.counter('timbala_rule_evaluations_total');
-    const spent = await site.spent(() => sleep(size.ruleIntervalMs), usual);
-    const evaluationsCount = (await store.counter('timbala_rule_evaluations_total')) - before;
-    trial.add('evaluations', 'rules', evaluationsCount);
-    // A site that is too busy to evaluate anything would seem to have the cheapest rules.
-    if (evaluationsCount > 0) report(trial, spent);
-  }
-  trial.add('evaluations missed', 'groups', await store.counter('timbala_rule_slots_missed_total'));
+/** An instant query of one series, which shows what a read costs before it finds anything. */
+async function oneSeries(trial: Trial): Promise<void> {
+  const { site } = trial;
+  const containers = new Containers(namespacesCount);
+  await send(site.store.writeUrls, [...containers.bodies([site.nowMs() - writeLagMs], namespacesCount)]);
+  await site.store.flush();
+  const [api, queriesCount] = [new PrometheusApi(site.store.queryUrl), 50];
+  const query = `${containersMetric}{namespace="team-0"}`;
+  const ask = async (): Promise<void> => {
+    for (let count = 0; count < queriesCount; count++) {
+      const { data, error } = await api.query({ query, timeMs: site.nowMs() });
+      if (data?.result.length !== 1) throw new Error(`${query}: ${error ?? 'it must find one series'}`);
+    }
+  };
+  await ask();
+  const usual = await site.spent(() => sleep(writeLagMs));
+  for (let round = 0; round < trial.options.rounds; round++) report(trial, await site.spent(ask, usual), queriesCount);
 }
 
-const scenarios = { 'W1 last hour': lastHour, 'W2 ten years': tenYears, 'W3 rules': rules };
+const scenarios = {
+  'W1 last hour': lastHour,
+  'W2 ten years': tenYears,
+  'W3 rules': (trial: Trial) => measureRules(trial, false),
+  'W3 rules on a saturated machine': (trial: Trial) => measureRules(trial, true),
+  'W4 one series': oneSeries,
+};
 
 /** Runs the scenarios whose name, with that of the size, matches. */
 export async function benchWide(
@@ -166,7 +147,7 @@ export async function benchWide(
     for (const [sizeName, size] of Object.entries(sizes)) {
       const name = `${scenario}, ${sizeName}`;
       // VictoriaMetrics needs another program for rules.
-      for (const kind of kinds.filter((each) => names.test(name) && (run !== rules || 'checkout' in each))) {
+      for (const kind of kinds.filter((each) => names.test(name) && (!name.startsWith('W3') || 'checkout' in each))) {
         progress(`${name}: ${kind.name}`);
         const add: Trial['add'] = (what, unit, value) => into.add(`${name}: ${what}`, unit, kind.name, value);
         await withEnding(async (t) =>

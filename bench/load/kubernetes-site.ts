@@ -9,6 +9,7 @@ import { encodeLabelFields, WriteRequestBuilder } from './write-request.ts';
 
 export const siteIntervalMs = 30 * secondMs;
 const podsCountUsual = 4000;
+const workloadsCount = 400;
 const podsPerNode = 40;
 const namespacesCount = 20;
 /** A third of the pods is replaced within an hour. */
@@ -61,9 +62,9 @@ class Source {
 const addressOf = (node: number, port: number): string => `10.8.${node >> 8}.${node & 255}:${port}`;
 const phaseOf = (target: number): number => (7919 * target) % (siteIntervalMs / 2);
 
-function nodeSource(node: number): Source {
+function nodeSource(node: number, cpusCount: number): Source {
   const source = new Source({ job: 'node-exporter', instance: addressOf(node, 9100) }, phaseOf(node));
-  for (let cpu = 0; cpu < 16; cpu++) {
+  for (let cpu = 0; cpu < cpusCount; cpu++) {
     for (const [rank, mode] of modes.entries())
       source.add('node_cpu_seconds_total', seconds(rank % 2 === 0 ? 8 : 0.1), { cpu: String(cpu), mode });
   }
@@ -121,13 +122,13 @@ function cadvisorSources({ node, workload, uid, named }: Pod, random: SeededRand
   return [sandbox, ...running];
 }
 
-function stateSource({ node, workload, uid, named }: Pod, random: SeededRandom): Source {
+function stateSource({ node, workload, uid, named }: Pod, random: SeededRandom, names = containers): Source {
   const source = new Source({ job: 'kube-state-metrics', instance: addressOf(0, 8080), ...named, uid }, 4000);
   source.add('kube_pod_info', constant(1), { node: `node-${node}`, host_network: 'false', created_by_name: workload });
   source.add('kube_pod_owner', constant(1), { owner_kind: 'ReplicaSet', owner_name: `${workload}-5c8b7f9d64` });
   const current = random.below(50) === 0 ? 'Pending' : 'Running';
   for (const phase of phases) source.add('kube_pod_status_phase', constant(Number(phase === current)), { phase });
-  for (const container of containers) {
+  for (const container of names) {
     source.add('kube_pod_container_status_restarts_total', counter(random.below(40) === 0 ? 1.05 : 0), { container });
     source.add('kube_pod_container_status_ready', constant(1), { container });
     for (const [resource, amount] of Object.entries({ cpu: 0.25, memory: 2 ** 29 })) {
@@ -139,12 +140,19 @@ function stateSource({ node, workload, uid, named }: Pod, random: SeededRandom):
   return source;
 }
 
-function podSources(place: number, random: SeededRandom): Source[] {
-  const number = place % (podsCountUsual / 10);
-  const [workload, node] = [`service-${number}`, Math.floor(place / podsPerNode)];
+const namespaceOf = (workload: number): string => `team-${workload % namespacesCount}`;
+
+function newPod(place: number, random: SeededRandom): Pod {
+  const number = place % workloadsCount;
+  const workload = `service-${number}`;
   const uid = Array.from({ length: 4 }, () => random.uint32().toString(16).padStart(8, '0')).join('-');
-  const named = { namespace: `team-${number % namespacesCount}`, pod: `${workload}-5c8b7f9d64-${uid.slice(0, 5)}` };
-  const pod = { node, workload, uid, named };
+  const named = { namespace: namespaceOf(number), pod: `${workload}-5c8b7f9d64-${uid.slice(0, 5)}` };
+  return { node: Math.floor(place / podsPerNode), workload, uid, named };
+}
+
+function podSources(place: number, random: SeededRandom): Source[] {
+  const pod = newPod(place, random);
+  const { node, workload, named } = pod;
   const recorded = new Source(named, 9000);
   recorded.add('namespace_workload_pod:kube_pod_owner:relabel', constant(1), { workload, workload_type: 'deployment' });
   for (const container of containers) {
@@ -157,25 +165,68 @@ function podSources(place: number, random: SeededRandom): Source[] {
   return [...cadvisorSources(pod, random), stateSource(pod, random), recorded, application];
 }
 
+/** Pods with one container, and only the series that the rules of kube-prometheus read. */
+function leanPodSources(place: number, random: SeededRandom): Source[] {
+  const { node, workload, uid, named } = newPod(place, random);
+  const [container, on] = [{ container: 'server' }, { node: `node-${node}` }];
+  const target = { job: 'kubelet', metrics_path: '/metrics/cadvisor', instance: addressOf(node, 10_250) };
+  const labels = { ...target, ...named, ...on, ...container, image: `registry.example/${workload}:2.7.1` };
+  const cadvisor = new Source(labels, random.below(siteIntervalMs / 2), siteIntervalMs / 3)
+    .add('container_cpu_usage_seconds_total', seconds(12))
+    .add('container_cpu_cfs_periods_total', counter(300))
+    .add('container_cpu_cfs_throttled_periods_total', counter(20));
+  for (const kind of ['working_set_bytes', 'rss', 'cache', 'swap']) cadvisor.add(`container_memory_${kind}`, bytes);
+  return [cadvisor, stateSource({ node, workload, uid, named }, random, [container.container])];
+}
+
+function workloadsSource(): Source {
+  const source = new Source({ job: 'kube-state-metrics', instance: addressOf(0, 8080) }, 4000);
+  for (let number = 0; number < workloadsCount; number++) {
+    const [namespace, owner_name] = [namespaceOf(number), `service-${number}`];
+    const labels = { namespace, replicaset: `${owner_name}-5c8b7f9d64`, owner_kind: 'Deployment', owner_name };
+    source.add('kube_replicaset_owner', constant(1), labels);
+  }
+  return source;
+}
+
+export interface SiteLayout {
+  readonly podsCount: number;
+  readonly sourcesOfPod: (place: number, random: SeededRandom) => Source[];
+  readonly lasting: readonly Source[];
+}
+
+const nodeSources = (podsCount: number, cpusCount: number): Source[] =>
+  Array.from({ length: Math.ceil(podsCount / podsPerNode) }, (_, node) => nodeSource(node, cpusCount));
+
+/** At scale 1, it has about 208,000 series. */
+export function dashboardsLayout(scale: number): SiteLayout {
+  const podsCount = Math.ceil(podsCountUsual * scale);
+  const apiServers = [0, 1, 2].map((server) => apiServerSource(server, Math.ceil(61 * scale)));
+  return { podsCount, sourcesOfPod: podSources, lasting: [...nodeSources(podsCount, 16), ...apiServers] };
+}
+
+/** At scale 1, it has 1,000 pods in about 21,000 series. */
+export function rulesLayout(scale: number): SiteLayout {
+  const podsCount = Math.ceil(1000 * scale);
+  return { podsCount, sourcesOfPod: leanPodSources, lasting: [...nodeSources(podsCount, 2), workloadsSource()] };
+}
+
 export class KubernetesSite {
   /** No sample so far is later. */
   timeMs: number;
   readonly #random: SeededRandom;
+  readonly #sourcesOfPod: SiteLayout['sourcesOfPod'];
   readonly #lasting: readonly Source[];
   readonly #pods: Source[][];
   readonly #builder = new WriteRequestBuilder();
   #dueCount = 0;
 
-  /** At scale 1, it has about 208,000 series. */
-  constructor(seed: number, scale: number, startMs: number) {
+  constructor(seed: number, { podsCount, sourcesOfPod, lasting }: SiteLayout, startMs: number) {
     this.timeMs = startMs;
     this.#random = new SeededRandom(seed);
-    const podsCount = Math.ceil(podsCountUsual * scale);
-    this.#pods = Array.from({ length: podsCount }, (_, place) => podSources(place, this.#random));
-    this.#lasting = [
-      ...Array.from({ length: Math.ceil(podsCount / podsPerNode) }, (_, node) => nodeSource(node)),
-      ...[0, 1, 2].map((server) => apiServerSource(server, Math.ceil(61 * scale))),
-    ];
+    this.#sourcesOfPod = sourcesOfPod;
+    this.#pods = Array.from({ length: podsCount }, (_, place) => sourcesOfPod(place, this.#random));
+    this.#lasting = lasting;
   }
 
   get seriesCount(): number {
@@ -198,7 +249,7 @@ export class KubernetesSite {
     for (const [place, sources] of this.#pods.entries()) {
       const last = ending.get(place);
       scrape(sources, 0, (last ?? scrapesCount - 1) + 1, last !== undefined);
-      if (last !== undefined) scrape((this.#pods[place] = podSources(place, this.#random)), last, scrapesCount);
+      if (last !== undefined) scrape((this.#pods[place] = this.#sourcesOfPod(place, this.#random)), last, scrapesCount);
     }
     this.timeMs += scrapesCount * siteIntervalMs;
     return [...bodies, this.#takeBody()];

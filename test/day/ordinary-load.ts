@@ -30,10 +30,15 @@ export async function nodeExporterText(t: Ending): Promise<LoadSize['moreText']>
 
 export const kubePrometheusRules = externalData('rules/kube-prometheus');
 
-export async function ordinarySize(t: Ending): Promise<LoadSize> {
+/** By the name of a file. */
+export function kubePrometheusGroups(): Record<string, RuleGroup[]> {
   const folder = kubePrometheusRules.path();
   const groupsOf = (name: string) =>
     (parse(readFileSync(join(folder, name), 'utf8')) as { spec: { groups: RuleGroup[] } }).spec.groups;
+  return Object.fromEntries(readdirSync(folder).map((name) => [name.replace(/\.yaml$/, '.yml'), groupsOf(name)]));
+}
+
+export async function ordinarySize(t: Ending): Promise<LoadSize> {
   return {
     scrapeIntervalMs: 15 * secondMs,
     ruleIntervalMs: 30 * secondMs,
@@ -41,7 +46,7 @@ export async function ordinarySize(t: Ending): Promise<LoadSize> {
     hostsCount: 20,
     queuesCount: 3,
     moreText: await nodeExporterText(t),
-    moreRules: Object.fromEntries(readdirSync(folder).map((name) => [name.replace(/\.yaml$/, '.yml'), groupsOf(name)])),
+    moreRules: kubePrometheusGroups(),
   };
 }
 
