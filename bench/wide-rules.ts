@@ -8,7 +8,7 @@ import { kubePrometheusGroups } from '../test/day/ordinary-load.ts';
 import type { Ending } from '../test/scrape/support.ts';
 import { KubernetesSite, rulesLayout, siteIntervalMs } from './load/kubernetes-site.ts';
 import { send } from './load/sender.ts';
-import { report, type Trial, type WideSite } from './wide-site.ts';
+import { beyond, report, type Spent, type Trial, type WideSite } from './wide-site.ts';
 
 const roundMs = minuteMs;
 const historyScrapesCount = 40;
@@ -31,39 +31,34 @@ function saturate(t: Ending, durationMs: number): void {
   }
 }
 
+const counters = { reads: 'cluster_read_plans', evaluations: 'rule_evaluations', 'slots missed': 'rule_slots_missed' };
+
+function takeRules({ servers }: WideSite, byFile: Readonly<Record<string, readonly object[]>>): void {
+  const files = Object.fromEntries(Object.entries(byFile).map(([name, groups]) => [name, { groups }]));
+  const config = { global: { evaluation_interval: `${roundMs}ms` }, rule_files: Object.keys(files) };
+  for (const server of servers) server.takeFiles({ files: () => ({ ...files, 'prometheus.yml': config }) });
+}
+
 async function measureRounds(trial: Trial, isSaturated: boolean): Promise<void> {
   const { site, options, t } = trial;
-  const { store, servers } = site;
-  const usual = await site.spent(() => sleep(siteIntervalMs));
-  const groupsByFile = Object.entries(kubePrometheusGroups());
-  const config = { global: { evaluation_interval: `${roundMs}ms` }, rule_files: groupsByFile.map(([name]) => name) };
-  const files = {
-    ...Object.fromEntries(groupsByFile.map(([name, groups]) => [name, { groups }])),
-    'prometheus.yml': config,
-  };
-  const measure = async (prefix: string, durationMs: number): Promise<void> => {
-    const counters = {
-      reads: 'cluster_read_plans',
-      evaluations: 'rule_evaluations',
-      'slots missed': 'rule_slots_missed',
-    };
-    const count = (): Promise<number[]> =>
-      Promise.all(Object.values(counters).map((name) => store.counter(`timbala_${name}_total`)));
+  const count = (): Promise<number[]> =>
+    Promise.all(Object.values(counters).map((name) => site.store.counter(`timbala_${name}_total`)));
+  const measured: { readonly add: Trial['add']; readonly spent: Spent }[] = [];
+  const measure = async (prefix: string, work: () => Promise<unknown>): Promise<void> => {
     const add: Trial['add'] = (what, unit, value) => trial.add(prefix + what, unit, value);
     const before = await count();
-    report({ add }, await site.spent(() => sleep(durationMs), usual));
+    measured.push({ add, spent: await site.spent(work) });
     const after = await count();
     for (const [i, what] of Object.keys(counters).entries()) add(what, 'count', (after[i] ?? 0) - (before[i] ?? 0));
   };
-  if (isSaturated) saturate(t, 2 * roundMs + 10 * secondMs);
-  const first = measure('first two rounds, ', 2 * roundMs);
-  await sleep(secondMs);
-  for (const server of servers) server.takeFiles({ files: () => files });
-  await first;
-  if (isSaturated) return;
-  // Groups that are late catch up meanwhile.
-  await sleep(roundMs / 2);
-  for (let round = 0; round < options.rounds; round++) await measure('', roundMs);
+  if (isSaturated) saturate(t, 2 * roundMs);
+  await measure('first two rounds, ', () => (takeRules(site, kubePrometheusGroups()), sleep(2 * roundMs)));
+  for (let round = 0; round < options.rounds && !isSaturated; round++) await measure('', () => sleep(roundMs));
+  // The load without rules comes last. At first, members compare the history and compile their code, which would make rules seem cheap.
+  takeRules(site, {});
+  await sleep(10 * secondMs);
+  const usual = await site.spent(() => sleep(siteIntervalMs));
+  for (const { add, spent } of measured) report({ add }, beyond(spent, usual));
 }
 
 export async function measureRules(trial: Trial, isSaturated: boolean): Promise<void> {

@@ -22,6 +22,17 @@ export interface Spent {
   readonly requestsCount: number;
 }
 
+/** `usual`: what the site has spent in a time without such work. What it spends at that rate is not counted. */
+export function beyond({ cpuMs, elapsedMs, bytes, requestsCount }: Spent, usual: Spent): Spent {
+  const less = (total: number, ofUsual = 0): number => total - (ofUsual * elapsedMs) / usual.elapsedMs;
+  return {
+    cpuMs: cpuMs.map((each, i) => less(each, usual.cpuMs[i])),
+    elapsedMs,
+    bytes: less(bytes, usual.bytes),
+    requestsCount: less(requestsCount, usual.requestsCount),
+  };
+}
+
 export interface Trial {
   readonly site: WideSite;
   readonly options: BenchOptions;
@@ -77,23 +88,13 @@ export class WideSite {
     return this.servers[0]?.nowMs() ?? Date.now();
   }
 
-  /** `usual`: what the site has spent in a time without such work. What it spends at that rate is not counted. */
-  async spent(work: () => Promise<unknown>, usual?: Spent): Promise<Spent> {
+  async spent(work: () => Promise<unknown>): Promise<Spent> {
     const [traffic, before, startMs] = [await this.#traffic(), this.store.cpuSecondsOfEach(), performance.now()];
     await work();
     const elapsedMs = performance.now() - startMs;
-    const beyond = (total: number, ofUsual = 0): number =>
-      total - (usual ? (ofUsual * elapsedMs) / usual.elapsedMs : 0);
-    const cpuMs = this.store
-      .cpuSecondsOfEach()
-      .map((seconds, i) => beyond(secondMs * (seconds - (before[i] ?? 0)), usual?.cpuMs[i]));
+    const cpuMs = this.store.cpuSecondsOfEach().map((seconds, i) => secondMs * (seconds - (before[i] ?? 0)));
     const { bytes, requestsCount } = await this.#traffic();
-    return {
-      cpuMs,
-      elapsedMs,
-      bytes: beyond(bytes - traffic.bytes, usual?.bytes),
-      requestsCount: beyond(requestsCount - traffic.requestsCount, usual?.requestsCount),
-    };
+    return { cpuMs, elapsedMs, bytes: bytes - traffic.bytes, requestsCount: requestsCount - traffic.requestsCount };
   }
 
   async #traffic(): Promise<Pick<Spent, 'bytes' | 'requestsCount'>> {

@@ -10,7 +10,7 @@ import { progress, type Row } from './report.ts';
 import { type BenchOptions, Measurements, scaled, scrapeIntervalMs, type Version } from './run.ts';
 import type { StoreKind } from './stores.ts';
 import { measureRules } from './wide-rules.ts';
-import { report, type Trial, WideSite } from './wide-site.ts';
+import { beyond, report, type Trial, WideSite } from './wide-site.ts';
 
 const sizes = { 'one node': 1, 'three members': 3, 'eight members': 8 };
 const seriesPerWrite = 2000;
@@ -72,7 +72,7 @@ async function measurePanel(trial: Trial, containers: Containers, lastMs: number
     await sleep(writeLagMs);
     const usual = await site.spent(() => sleep(writeLagMs));
     for (let round = 0; round < options.rounds; round++) {
-      const spent = await site.spent(drawRound, usual);
+      const spent = beyond(await site.spent(drawRound), usual);
       trial.add(
         'share of the asked member',
         '%',
@@ -125,7 +125,8 @@ async function oneSeries(trial: Trial): Promise<void> {
   };
   await ask();
   const usual = await site.spent(() => sleep(writeLagMs));
-  for (let round = 0; round < trial.options.rounds; round++) report(trial, await site.spent(ask, usual), queriesCount);
+  for (let round = 0; round < trial.options.rounds; round++)
+    report(trial, beyond(await site.spent(ask), usual), queriesCount);
 }
 
 const scenarios = {
