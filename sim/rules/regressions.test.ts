@@ -13,6 +13,7 @@ const scenario = scenariosWith({
     "isAcknowledged ? 'left' : 'failed'",
     "'failed'",
   ],
+  'a poll with a read': ['rules/runner.ts', "chooseSlot(turn, awaited.view).kind === 'claimed-by-other'", 'false'],
   'completions in the write of the progress': ['rules/runner.ts', 'ownersCount > 1', 'false'],
   'owners that disagree about a slot': ['rules/evaluator.ts', 'agreed(group, rule, next, slotMs, this.#ports)', 'next'],
 });
@@ -100,3 +101,19 @@ scenario('a repeated slot does not fire a resolved alert again', ['owners that d
   await stage.finish(170);
   assert.deepEqual(stage.notifications, ['60 firing', '120 resolved', '130 resolved']);
 });
+
+scenario(
+  'a standby reads once in a turn while it waits, and still replaces a dead claimant',
+  ['a poll with a read'],
+  async () => {
+    const stage = await RuleStage.start({ highUntil: 0 });
+    stage.slowDown(0, 50);
+    await stage.until(75);
+    let isRead = false;
+    stage.beforeNext(1, 'read', () => (isRead = true));
+    await stage.until(79);
+    assert.equal(isRead, false);
+    await stage.at(81, 'kill', 0);
+    await stage.finish(110);
+  },
+);

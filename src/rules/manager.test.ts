@@ -4,6 +4,7 @@ import { SimClock } from '../../sim/clock.ts';
 import { SimWorld } from '../../sim/world.ts';
 import { TestLog } from '../../test/fixtures/server/node.ts';
 import { minuteMs, onBug, TimbalaError } from '../base/index.ts';
+import type { RuleSample, RuleStorage } from './contracts.ts';
 import { RuleManager } from './manager.ts';
 import { lastingFailures } from './report.ts';
 import { MemoryStorage } from './unit/memory-storage.ts';
@@ -119,4 +120,44 @@ test('a failed assertion is reported, and restarts only its group, which misses 
     [7, 0, undefined],
     [8, 0, undefined],
   ]);
+});
+
+/** Three owners get these groups together. Returns for each evaluation in the next 25 s its rank, and whether its slot was past by then. */
+async function evaluationsAfterAdding(groupsCount: number, isFirstDead: boolean): Promise<string[]> {
+  const [world, evaluations, stored] = [new SimWorld(1), [] as string[], [] as RuleSample[]];
+  const read: RuleStorage['read'] = async (searches) =>
+    searches.map(({ labels, fromMs, toMs }) =>
+      stored.filter((each) => each.labels.key() === labels.key() && each.timeMs >= fromMs && each.timeMs <= toMs),
+    );
+  await world.runSettledUntil(() => false, minuteMs / 2 + 1);
+  const addedMs = world.clock.nowMs();
+  const groups = Array.from({ length: groupsCount }, (_, index) => ({
+    name: `rules/default/n/g${index}`,
+    text: `{name: g${index}, query_offset: 0s, rules: [{record: r${index}, expr: vector(1)}]}`,
+  }));
+  const managers = (isFirstDead ? [1, 2] : [0, 1, 2]).map((rank) => {
+    const query: RuleStorage['query'] = async (queries) => {
+      evaluations.push(`${rank} ${(queries[0]?.timeMs ?? 0) < addedMs ? 'past' : 'next'}`);
+      return queries.map(() => ({ samples: [], mayLackSamples: false }));
+    };
+    const manager = new RuleManager(() => ({
+      storage: { query, read, append: async (samples) => void stored.push(...samples) },
+      clock: world.clock,
+      log: new TestLog(),
+      duty: async () => ({ rank, areDead: [isFirstDead, false, false] }),
+      notify: async () => 'taken',
+    }));
+    for (const documents of [[], groups]) manager.follow(documents, '');
+    return manager;
+  });
+  await world.runSettledUntil(() => false, 25_000);
+  for (const manager of managers) manager.stop();
+  return evaluations;
+}
+
+test('only the first living owner evaluates the past slot of a new group, and many new groups wait for their next one', async () => {
+  const past = (evaluations: string[]): string[] => evaluations.filter((each) => each.endsWith('past'));
+  assert.deepEqual(past(await evaluationsAfterAdding(2, false)), ['0 past', '0 past']);
+  assert.deepEqual(past(await evaluationsAfterAdding(2, true)), ['1 past', '1 past']);
+  assert.deepEqual(new Set(await evaluationsAfterAdding(20, false)), new Set(['0 next']));
 });

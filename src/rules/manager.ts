@@ -9,6 +9,9 @@ import { parseGroup } from './rule-file.ts';
 import { GroupRunner } from './runner.ts';
 import { parseGlobal, usualGlobal } from './settings/index.ts';
 
+/** If more groups are added in one change, they begin at their slots, which are spread over the interval. */
+const begunAtOnceMax = 4;
+
 export type DocumentText = Pick<DocumentChange, 'name' | 'text'>;
 
 export class RuleManager {
@@ -103,10 +106,16 @@ export class RuleManager {
         this.runners.delete(name);
       }
     }
-    for (const [name, group] of groups) {
-      if (this.runners.has(name)) continue;
+    const added = [...groups].filter(([name]) => !this.runners.has(name));
+    const isOfMany = added.length > begunAtOnceMax;
+    for (const [name, group] of added) {
       const isSuccessor = group.rules.some((rule) => lately?.has(`${group.tenant} ${rule.name}`));
-      const terms = { allGroups: this.#allGroups, isAdded: this.#hasBegun || addedNames.has(name), isSuccessor };
+      const terms = {
+        allGroups: this.#allGroups,
+        isAdded: this.#hasBegun || addedNames.has(name),
+        isSuccessor,
+        isOfMany,
+      };
       this.runners.set(name, new GroupRunner(group, this.#portsOf(group.tenant), terms));
     }
   }

@@ -12,14 +12,16 @@ import { GroupEvaluator, type SlotTerms } from './evaluator.ts';
 import { afterRead, unproven } from './failover/health.ts';
 import { Heartbeat } from './failover/heartbeat.ts';
 import { isOfWrongClock, phaseAt, type RecoveryPhase } from './failover/recovery.ts';
-import { longOutageMs, pollMsOf, sleepMsMax, turnMsOf } from './failover/timings.ts';
+import { claimValidMsOf, longOutageMs, pollMsOf, sleepMsMax, startSpreadMsMax, turnMsOf } from './failover/timings.ts';
 import {
   chooseSlot,
   finalStage,
+  firstTurnMsOf,
   type GroupSlots,
   nextAction,
   type OwnerTurn,
   type OwnEvaluation,
+  type ProgressView,
   type RunnerPosition,
   turnOf,
   unknownPosition,
@@ -36,6 +38,8 @@ export interface RunnerTerms {
   readonly isAdded: boolean;
   /** True if another group may have evaluated its rules until now. It then leaves the past to that one, and begins at its next slot. */
   readonly isSuccessor: boolean;
+  /** True if many groups are added with it. */
+  readonly isOfMany?: boolean;
 }
 
 /** Steps that have failed in a row. */
@@ -67,12 +71,16 @@ export class GroupRunner {
   readonly #catchUp: CatchUp;
   readonly #heartbeat: Heartbeat;
   #scheduled: ScheduledGroup;
+  readonly #isAdded: boolean;
+  readonly #foundMs: number;
   #position = unknownPosition;
+  /** The last reading, if it has shown another owner's claim. */
+  #awaited: { readonly view: ProgressView; readonly readMs: number } | undefined;
   /** Resolves when no step is under way. */
   #stepEnded: Promise<void>;
   #nextStep: Timer | 'stopped' | undefined;
 
-  constructor(group: RuleGroup, ports: RulePorts, { allGroups, isAdded, isSuccessor }: RunnerTerms) {
+  constructor(group: RuleGroup, ports: RulePorts, { allGroups, isAdded, isSuccessor, isOfMany }: RunnerTerms) {
     this.#scheduled = scheduled(group);
     this.#ports = ports;
     this.evaluator = new GroupEvaluator(
@@ -83,7 +91,11 @@ export class GroupRunner {
     this.#heartbeat = new Heartbeat(ports, isAdded ? { state: 'unbroken' } : unproven, () =>
       this.evaluator.sendAgain(this.group, this.#termsOf(this.group, this.#currentSlotMs)),
     );
-    if (isAdded) this.#advance('handled', this.#currentSlotMs - (isSuccessor ? 0 : group.intervalMs));
+    this.#isAdded = isAdded;
+    this.#foundMs = ports.clock.nowMs();
+    const isNextSlotNear = this.#currentSlotMs + group.intervalMs - this.#foundMs <= startSpreadMsMax;
+    const beginsWithNextSlot = isSuccessor || (isOfMany && isNextSlotNear);
+    if (isAdded) this.#advance('handled', this.#currentSlotMs - (beginsWithNextSlot ? 0 : group.intervalMs));
     this.#stepEnded = this.#runStep();
   }
 
@@ -93,6 +105,17 @@ export class GroupRunner {
 
   get #currentSlotMs(): number {
     return this.#scheduled.slotAt(this.#ports.clock.nowMs());
+  }
+
+  /** The group was added, and this node has not come beyond the slot that was past by then. */
+  get #isNew(): boolean {
+    const { slotMs } = this.#position;
+    return (
+      this.#isAdded &&
+      slotMs !== undefined &&
+      slotMs < this.#scheduled.slotAt(this.#foundMs) &&
+      this.#ports.clock.nowMs() >= this.#foundMs
+    );
   }
 
   /** Applies from the next step on. */
@@ -173,6 +196,7 @@ export class GroupRunner {
         await this.#takeSlot(group, turn, turn.dueMs);
         return nowMs;
       case 'read-progress':
+        if (this.#isNew && nowMs < firstTurnMsOf(turn, this.#foundMs)) return nowMs + pollMsOf(group.intervalMs);
         return (await this.#followProgress(group, turn)) === 'wait' ? nowMs + pollMsOf(group.intervalMs) : nowMs;
       case 'wait-for-hold':
         return Math.min(turn.nextTurnMs, present(recovery.holdUntilMs, 'the end of a hold'));
@@ -195,19 +219,27 @@ export class GroupRunner {
 
   /** Learns what the other owners have done, and evaluates a slot that they have left open. */
   async #followProgress(group: RuleGroup, turn: OwnerTurn): Promise<'wait' | 'go-on'> {
-    const progress = await this.#readProgress(group, turn);
+    const awaited = this.#awaited;
+    const isRecent =
+      awaited && turn.nowMs >= awaited.readMs && turn.nowMs < awaited.readMs + turnMsOf(group.intervalMs);
+    // A claimant that dies, and a claim that expires, need no reading to be noticed.
+    if (isRecent && chooseSlot(turn, awaited.view).kind === 'claimed-by-other') return 'wait';
+    this.#awaited = undefined;
+    const progress = await this.#readProgress(group, turn, awaited === undefined);
     // The time of this turn lies before the pause, which would then not count as an outage.
     if (this.#heartbeat.wasStepPaused()) return 'wait';
     this.#learnFrom(group, turn, progress);
     const storedMs = newestStoredIn(progress) ?? this.#position.slotMs;
     if (storedMs !== undefined) await this.evaluator.handOver(group, this.#termsOf(group, storedMs));
-    const choice = chooseSlot(turn, { progress, storedMs, last: this.last });
+    const view = { progress, storedMs, last: this.last };
+    const choice = chooseSlot(turn, view);
     switch (choice.kind) {
       case 'nothing-due':
         this.#advance('handled', turn.dueMs);
         return 'go-on';
       case 'claimed-by-other':
         if (storedMs !== undefined) this.#advance('handled', storedMs);
+        this.#awaited = { view, readMs: turn.nowMs };
         return 'wait';
       case 'evaluate': {
         const { firstOpenMs, slotMs } = choice;
@@ -220,7 +252,8 @@ export class GroupRunner {
   }
 
   /** The entries after the position, or the recent ones if that is unknown. */
-  async #readProgress(group: RuleGroup, { nowMs, slotAt }: OwnerTurn): Promise<GroupProgress> {
+  async #readProgress(group: RuleGroup, turn: OwnerTurn, isFirstLook: boolean): Promise<GroupProgress> {
+    const { nowMs, slotAt, rank, areDead } = turn;
     const { storage } = this.#ports;
     if (this.#position.state === 'unknown') {
       const fromMs = nowMs - lookBackMs(group);
@@ -228,10 +261,12 @@ export class GroupRunner {
       return newestStoredIn(recent) === undefined ? readProgress(storage, group, fromMs - longOutageMs, nowMs) : recent;
     }
     const slotMs = slotAt(nowMs);
-    // Usually another owner has done the only new slot. No copy can say more than that, so one is enough.
-    if (this.#position.slotMs === slotMs - group.intervalMs && !this.failures) {
+    // Usually another owner has done the only new slot, and no copy can say more than that. If it is at work, the next look reads all.
+    if (isFirstLook && this.#position.slotMs === slotMs - group.intervalMs && !this.failures) {
       const ofOneCopy = await readProgress(storage, group, slotMs, slotMs, true);
-      if (ofOneCopy.get(slotMs)?.stage === 'done') return ofOneCopy;
+      const entry = ofOneCopy.get(slotMs);
+      const isClaimed = entry?.stage === 'begun' && entry.rank < rank && areDead[entry.rank] === false;
+      if (entry?.stage === 'done' || (isClaimed && nowMs < slotMs + claimValidMsOf(group.intervalMs))) return ofOneCopy;
     }
     return readProgress(storage, group, this.#position.slotMs + 1, nowMs);
   }

@@ -4,7 +4,7 @@ import { dayMs, minuteMs, secondMs } from '../../base/index.ts';
 /** The time between the turns of two owners. All three have had theirs after half an interval, and no failover takes long. */
 export const turnMsOf = (intervalMs: number): number => Math.min(intervalMs / 4, 10 * secondMs);
 
-/** An owner that waits for another reads the progress this often, so that it soon notices a claim that was given up. */
+/** An owner that waits for another looks this often whether that has died. It reads the progress only once in a turn. */
 export const pollMsOf = (intervalMs: number): number => Math.min(turnMsOf(intervalMs), 2 * secondMs);
 
 /** A runner wakes at least this often, because the wall clock and the owners may change while it sleeps. */
@@ -58,3 +58,6 @@ export const catchUpWaitMs = 3 * catchUpTurnMs;
 
 /** How long missed slots wait for the groups whose results they read. Those may be in a recovery, or may never come to these slots. */
 export const sourcesWaitMs = recoveryMsMax;
+
+/** Of many groups that are added together, each waits for its own slot if that comes within this time. So they do not all begin at once. */
+export const startSpreadMsMax = minuteMs;

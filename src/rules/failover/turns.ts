@@ -56,6 +56,14 @@ export function nextAction(position: RunnerPosition, turn: OwnerTurn, phase: Rec
   return isFirstInTime && position.slotMs === dueMs - intervalMs ? 'evaluate-due-slot' : 'read-progress';
 }
 
+/**
+ * When an owner may begin a group that was added. Its first slot may be long past, so all turns would have come, and all owners would
+ * evaluate it together. They count their turns from `foundMs` instead, when they have learnt of the group.
+ */
+export function firstTurnMsOf({ rank, areDead, intervalMs }: OwnerTurn, foundMs: number): number {
+  return foundMs + areDead.slice(0, rank).filter((isDead) => !isDead).length * turnMsOf(intervalMs);
+}
+
 export interface OwnEvaluation {
   readonly slotMs: number;
   readonly durationMs: number;
