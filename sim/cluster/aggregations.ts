@@ -1,11 +1,20 @@
 // Queries that are planned like aggregations, which take each partition from one node. The model's nodes answer with samples in the place
 // of sums, so that the checker can see if one is missing, or would count twice.
-import { holdsPartition, hourMs, minuteMs, present, reportIfBug, windowMs } from '../../src/base/index.ts';
 import {
+  holdsPartition,
+  hourMs,
+  minuteMs,
+  present,
+  reportIfBug,
+  TimbalaError,
+  windowMs,
+} from '../../src/base/index.ts';
+import {
+  type AskedRead,
   type ClusterNode,
-  planAlone,
+  PinnedSurvey,
   type PlanInput,
-  type ReadOptions,
+  PushDownPlans,
   type ReadSelection,
 } from '../../src/cluster/index.ts';
 import {
@@ -16,7 +25,7 @@ import {
   slicesOf,
   type ToldDigests,
 } from '../../src/distributed/read/index.ts';
-import type { ReadSegment } from '../../src/model/index.ts';
+import type { ReadSegment, Tried } from '../../src/model/index.ts';
 import type { StepReach } from '../../src/promql/index.ts';
 import type { SimWorld } from '../world.ts';
 import type { Checker } from './checker.ts';
@@ -50,6 +59,12 @@ interface NodeAnswer {
 
 type Range = Omit<ReadSelection, 'wanted'>;
 
+function stop(): never {
+  throw new TimbalaError('QUERY_CANCELLED', 'the push-down was declined');
+}
+
+const valueOf = <Value>(tried: Tried<Value>): Value => (tried.kind === 'done' ? tried.value : stop());
+
 /** One query. It ends without a verdict if it fails or gets a warning. */
 export class SimAggregation {
   readonly #cluster: AskedCluster;
@@ -58,6 +73,7 @@ export class SimAggregation {
   readonly #askedMs: number;
   readonly #retentionVersion: ClusterNode['state']['clusterState']['selectorRetention']['version'];
   readonly #range: Range;
+  readonly #pin = new PinnedSurvey();
   #isWarned = false;
 
   /** It reads from four windows before `startMs` to an hour after it. */
@@ -73,13 +89,18 @@ export class SimAggregation {
   /** The steps that single owners serve by their marks. */
   async byMarks(): Promise<void> {
     let range = this.#range;
-    const plan: ReadOptions['plan'] = (input) => {
+    const plan: AskedRead['plan'] = (input) => {
       const heard = this.#bugs.heard?.(input.heard) ?? input.heard;
-      const planned = planAlone({ ...input, heard }, selectionOf(this.#range), this.#reach(minuteMs, 0));
-      range = planned.selection ?? range;
-      return planned;
+      // A real push-down is not tried in a cluster of three, or for the current window. The model checks the plan for these too.
+      const planned = new PushDownPlans().planStretch(
+        { ...input, heard },
+        selectionOf(this.#range),
+        this.#reach(minuteMs, 0),
+      );
+      range = planned?.selection ?? range;
+      return planned ?? stop();
     };
-    await this.#read(range, { plan }).then((answers) => this.#check(range, answers), reportIfBug);
+    await this.#answers(range, { kind: 'samples' }, plan).then((answers) => this.#check(range, answers), reportIfBug);
   }
 
   /** All steps, after an agreement. `between` runs when the digests are compared. */
@@ -90,15 +111,17 @@ export class SimAggregation {
   async #byAgreement(between: (() => Promise<unknown>) | undefined): Promise<void> {
     const { ignoresReach, aggregatesDisputed } = this.#bugs;
     let reach = this.#reach(hourMs, hourMs);
-    const agreement = await agree(reach, (asked) => this.#digests(asked));
+    const agreement = valueOf(
+      await agree(reach, async (asked) => ({ kind: 'done', value: await this.#digests(asked) })),
+    );
     await between?.();
     while (reach.stepsCount > 0) {
       const { toMs, disputed } = agreement.firstRun(ignoresReach ? { ...reach, beforeMs: 0 } : reach);
       const range = { fromMs: reach.startMs - reach.beforeMs, toMs };
       const partitions = bitmapOf(disputed);
       const agreed = aggregatesDisputed || disputed.length === 0 ? undefined : partitions.map((bits) => ~bits);
-      const answers = await this.#read(range, { round: 'aggregate', agreementOf: this, partitions: agreed });
-      const united = disputed.length > 0 ? await this.#read(range, { partitions }) : [];
+      const answers = await this.#answers(range, { kind: 'aggregate', pin: this.#pin, partitions: agreed });
+      const united = disputed.length > 0 ? await this.#answers(range, { kind: 'samples', partitions }) : [];
       this.#check(range, [
         ...answers,
         { from: 'samples', segments: [], samples: united.flatMap(({ samples }) => samples) },
@@ -115,8 +138,8 @@ export class SimAggregation {
   }
 
   async #digests(asked: AskedDigests): Promise<ToldDigests[]> {
-    const { round, partitions, sliceMs } = asked;
-    const told = (await this.#read(asked, { round, partitions, agreementOf: this })).map(
+    const { isFirstRound, partitions, sliceMs } = asked;
+    const told = (await this.#answers(asked, { kind: 'compare', isFirstRound, partitions, pin: this.#pin })).map(
       ({ from, segments: all, samples }) => {
         const segments = this.#bugs.comparesOnlyOwners ? all.map((segment) => this.#ownedOf(from, segment)) : all;
         const slices = [...slicesOf(segments, sliceMs)];
@@ -146,9 +169,9 @@ export class SimAggregation {
     return { ...segment, partitions: bitmapOf(owned).slice(0, partitions.length) };
   }
 
-  async #read(range: Range, options: Omit<ReadOptions, 'deadlineMs'>): Promise<NodeAnswer[]> {
+  async #answers(range: Range, request: AskedRead['request'], plan?: AskedRead['plan']): Promise<NodeAnswer[]> {
     const { name, store } = this.#node.state;
-    const stream = this.#node.reader.open(selectionOf(range), { ...options, deadlineMs: minuteMs });
+    const stream = this.#node.reader.open({ selection: selectionOf(range), request, plan }, minuteMs);
     let answers: NodeAnswer[] = [];
     const add = (from: string, frame: Uint8Array): unknown =>
       present(
@@ -157,7 +180,7 @@ export class SimAggregation {
       ).samples.push(...decodeSamples(frame));
     try {
       let event = await stream.next();
-      for (; event.kind !== 'end'; event = await stream.next()) {
+      for (; event.kind === 'plan' || event.kind === 'frame'; event = await stream.next()) {
         if (event.kind === 'frame') {
           add(event.from, event.frame);
           continue;
@@ -166,7 +189,8 @@ export class SimAggregation {
         answers = [name, ...others].map((from) => ({ from, segments: compared?.get(from) ?? [], samples: [] }));
         if (event.own.length > 0) for await (const frame of store.read(event.selection, event.own)) add(name, frame);
       }
-      this.#isWarned ||= event.warnings.length > 0;
+      if (event.kind === 'declined') stop();
+      this.#isWarned ||= event.kind === 'partial';
       return answers;
     } finally {
       stream.cancel();

@@ -53,7 +53,7 @@ function readsDataBeforeMarks(links: PeerLinks): PeerLinks {
   return {
     async request(to, frame, deadlineMs) {
       const topic = new ByteReader(frame.body).string();
-      if (topic === 'read') {
+      if (topic === 'read' || topic === 'read-named') {
         reads.set(to, frame);
         const known = early.get(to);
         early.delete(to);
@@ -138,6 +138,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
     decisions: { countsForNothing: () => false },
   },
   'a wrong clock that drops': { firstSeed: 20, decisions: { isClockTrusted: () => true } },
+  'a stale bitmap under the same name': { decisions: { nameOfBitmap: () => 'partitions' } },
   'a sum that heeds no marks': {
     aggregation: { heard: (heard) => new Map([...heard.keys()].map((name) => [name, new Map()])) },
   },
@@ -149,7 +150,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'an agreement without the keeper of a hint': { case: missedByTwoOwners, aggregation: { comparesOnlyOwners: true } },
   'an agreement that takes gaps for writes on their way': {
     case: missedByAggregator,
-    aggregation: { told: (told, { round }) => (round === 'compare' ? told : []) },
+    aggregation: { told: (told, { isFirstRound }) => (isFirstRound ? told : []) },
   },
   'an agreement that forgets how far steps look back': { firstSeed: 2, aggregation: { ignoresReach: true } },
   'an agreement that counts disputed partitions twice': {

@@ -1,4 +1,5 @@
 // /api/v1/query and /api/v1/query_range.
+import type { ReadNote } from '../model/index.ts';
 import type {
   EvaluatedSteps,
   ExplainedPart,
@@ -101,7 +102,7 @@ function answer(
   const value = limit === undefined ? result.value : truncated(result.value, limit);
   if (value !== result.value) warnings.push(truncatedWarning);
   const statsJson = stats === '' ? '' : statsText(result, call.queuedMs, context.monotonicMs() - startedMs);
-  const explainJson = result.explained ? explainText(result.explained) : '';
+  const explainJson = result.explained ? explainText(result.explained, context.view.readNotes?.()) : '';
   return queryResultJson(value, { statsJson, explainJson, warnings, infos: result.infos }, context);
 }
 
@@ -114,7 +115,7 @@ function explainParameter(context: QueryContext, { parameters }: ApiCall): (() =
 }
 
 /** Times are in seconds, as in `stats`. */
-function explainText({ selectMs, parts }: ExplainedQuery): string {
+function explainText({ selectMs, parts }: ExplainedQuery, notes: readonly ReadNote[] | undefined): string {
   const alone = ({ seriesCount, examples }: Unmatched): object => ({
     series: seriesCount,
     examples: examples.map((labels) => JSON.parse(labelsJson(labels.pairs))),
@@ -129,7 +130,8 @@ function explainText({ selectMs, parts }: ExplainedQuery): string {
     unmatched: part.unmatched && { left: alone(part.unmatched.left), right: alone(part.unmatched.right) },
     parts: part.parts.map(told),
   });
-  return JSON.stringify({ selectTime: selectMs / 1000, parts: parts.map(told) });
+  const reads = notes?.map(({ way, outcome, fallback, count }) => ({ way, outcome, ...fallback, count }));
+  return JSON.stringify({ selectTime: selectMs / 1000, parts: parts.map(told), reads });
 }
 
 /** The first `limit` series. Returns `value` itself if it has no more. */

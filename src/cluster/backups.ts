@@ -91,7 +91,7 @@ export class MemberForBackups {
    * `toMs` is inclusive. `avoided`: members to do without, if others suffice. Throws BACKUP_OLDER_MEMBER, READ_NOT_MEMBER, READ_UNSETTLED.
    */
   async plan(fromMs: number, toMs: number, avoided: readonly NodeName[] = []): Promise<SharesPlan> {
-    const { own, shares, dropsCounts, topologyHash, warnings, isAlone } = await this.#reader.planShares(
+    const { own, splits, survey, topologyHash, warnings, isDisjoint } = await this.#reader.planBackup(
       fromMs,
       toMs,
       avoided,
@@ -101,14 +101,14 @@ export class MemberForBackups {
       const remedy = 'Upgrade all members; until then, take a snapshot of each';
       throw new TimbalaError('BACKUP_OLDER_MEMBER', `a member runs a release before 0.3.0. ${remedy}`);
     }
-    const bySource = Map.groupBy([{ from: name, segments: own }, ...shares], ({ from }) => from);
+    const bySource = Map.groupBy([{ from: name, segments: own }, ...splits], ({ from }) => from);
     const planned = [...bySource].flatMap(([member, all]) => {
       const segments = all.flatMap((share) => share.segments);
       return segments.length === 0
         ? []
-        : { member, partitions: partitionsOf(segments), dropsCount: dropsCounts.get(member) ?? 0 };
+        : { member, partitions: partitionsOf(segments), dropsCount: survey.heard.get(member)?.dropsCount ?? 0 };
     });
-    return { topology: topologyHash, heard: [...dropsCounts.keys()], shares: planned, isAlone, warnings };
+    return { topology: topologyHash, heard: [...survey.heard.keys()], shares: planned, isAlone: isDisjoint, warnings };
   }
 
   /** Throws the errors of the member and of the connection. */
@@ -122,7 +122,7 @@ export class MemberForBackups {
 
   /** The next plans do without this member, if others suffice. */
   avoid(member: NodeName): void {
-    this.#reader.suspect(member);
+    this.#reader.avoid(member);
   }
 
   ownedPartitions(): Uint32Array {

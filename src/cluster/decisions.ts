@@ -1,5 +1,6 @@
 // The decisions on which safety depends, as pure functions in one table. Production uses `decisions` as it is. The simulator
 // replaces single entries by bugs, and must catch each of them (sim/cluster/mutants.ts).
+import { hashBytes } from '../base/index.ts';
 import type { Digest } from '../model/index.ts';
 import type { NodeName, StateHash, StoreId } from './contracts.ts';
 import { acksAlone, acksForNow, type ClusterState } from './cluster-state/index.ts';
@@ -71,6 +72,11 @@ export const decisions = {
   /** Whether digests that were compared under one topology vouch for the aggregators under another. */
   isAgreedUnder(comparedUnder: StateHash, topologyHash: StateHash): boolean {
     return comparedUnder === topologyHash;
+  },
+
+  /** A source takes the bitmap that it has under this name for the one that is meant. */
+  nameOfBitmap(bitmap: Uint8Array): string {
+    return hashBytes(bitmap);
   },
 
   /** Whether a node still has all that it had when it was surveyed. A restart loses the samples that were not yet synced. */

@@ -28,6 +28,8 @@ const allFormats = {
   agreement: 1,
   room: 1,
   gaps: 1,
+  bitmaps: 1,
+  compressed: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

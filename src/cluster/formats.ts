@@ -27,7 +27,8 @@ export type Formats = ReadonlyMap<string, number>;
  * member's problems; `scraped`: writes that say that a member has scraped their samples; `generated`: rules of the Prometheus Operator.
  * `changes`: marks that are told as their difference to those that the asking node knows; `agreement`: digests of selected samples.
  * `room`: the question for a member's room, before another one leaves.
- * `gaps`: the request to stop listing gaps of forwarding.
+ * `gaps`: the request to stop listing gaps of forwarding; `bitmaps`: reads that name their partitions by a hash.
+ * `compressed`: reads that ask for compressed frames.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -52,6 +53,7 @@ const additions: readonly (readonly string[])[] = [
   ['agreement'],
   ['room'],
   ['gaps'],
+  ['bitmaps', 'compressed'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

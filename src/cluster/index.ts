@@ -30,15 +30,16 @@ export {
 export * from './peers/index.ts';
 export { type PlacedMember, Placement } from './placement/index.ts';
 export {
-  type AgreementRound,
-  planAlone,
+  type AskedRead,
+  type ClusterRequest,
+  PinnedSurvey,
+  type PlanEvent,
   planEverything,
   type PlanInput,
+  PushDownPlans,
   type ReadEvent,
-  type ReadOptions,
   type ReadStream,
-  type Share,
-  type WantedOfShared,
+  type WantedOfOverlaps,
 } from './read/index.ts';
 export { ClusterState, type Member, type MemberState } from './cluster-state/index.ts';
 export { type ClusterStatus, whyAlone } from './status.ts';

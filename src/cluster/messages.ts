@@ -103,6 +103,21 @@ export const readRequest = struct({
 /** Refused with PEER_MARKS_CHANGED unless the marks are as assumed. */
 export const earlyReadRequest = struct({ assumed: assumedMarks, read: readRequest });
 
+/** With a name, `bitmap` is given if the receiver may not know it. With the empty name, the partitions are listed. */
+const toldBitmap = struct({ name: text, bitmap: optional(bytes), listed: list(uvarint) });
+
+export type ToldBitmap = Encoded<typeof toldBitmap>;
+
+/** Either of the two requests above, for members that read the format `bitmaps`. */
+export const namedReadRequest = struct({
+  assumed: optional(assumedMarks),
+  dropsCount: uvarint,
+  fromMs: integer,
+  toMs: integer,
+  wanted: bytes,
+  segments: list(struct({ fromMs: integer, toMs: integer, partitions: toldBitmap })),
+});
+
 /** A read in progress at the process with this epoch. Every process numbers its reads from the beginning. */
 export const openRead = struct({ epoch: uvarint, readId: uvarint });
 /** Frames are requested by number, so that a repeated request gets the same answer. */

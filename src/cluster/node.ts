@@ -1,6 +1,7 @@
 // One node of a cluster: its state, its part in every protocol, and how it founds, joins, rejoins and leaves a cluster.
 // Everything outside is a port, so that the simulator runs whole clusters in one thread.
 import { errorMessage, isInterruption, reportIfBug, secondMs, type Span, TimbalaError } from '../base/index.ts';
+import type { FallbackReason } from '../model/index.ts';
 import { onNextTick, type Random, type Timer } from '../ports/index.ts';
 import { MemberForLimits } from './active-series.ts';
 import { MemberForBackups } from './backups.ts';
@@ -30,15 +31,7 @@ import {
   seemsUp,
   type Tolerance,
 } from './health/index.ts';
-import {
-  type ClusterRead,
-  ClusterReader,
-  type PlanInput,
-  type ReadCounters,
-  type ReadOptions,
-  type ReadPlan,
-  type ReadStream,
-} from './read/index.ts';
+import { type ClusterRead, ClusterReader, type PlanInput, type ReadCounters, type ReadPlan } from './read/index.ts';
 import { Dropper, RoomSurvey } from './rebalance/index.ts';
 import type { ClusterState, Member } from './cluster-state/index.ts';
 import {
@@ -380,6 +373,7 @@ export class ClusterNode {
     return {
       write: { ...this.writer.counters },
       read: { ...this.reader.counters },
+      fallbacks: { ...this.reader.fallbacksCounts },
       repair: { ...this.#repairCounters },
       fill: { ...this.#fillCounters },
       drop: { partitionsDropped: this.dropper.partitionsDropped },
@@ -413,14 +407,9 @@ export class ClusterNode {
     return this.reader.read(selection, plan);
   }
 
-  /** A read for a caller that reads this node's share itself, piece by piece. */
-  openRead(selection: ReadSelection, options: ReadOptions): ReadStream {
-    return this.reader.open(selection, options);
-  }
-
   /** A part of this node's storage can't be read: reads prefer other nodes, if they suffice. */
   suspectOwn(): void {
-    this.reader.suspect(this.state.name);
+    this.reader.avoid(this.state.name);
   }
 
   /**
@@ -475,6 +464,7 @@ export class ClusterNode {
 export interface ClusterCounters {
   readonly write: WriteCounters;
   readonly read: ReadCounters;
+  readonly fallbacks: Readonly<Partial<Record<FallbackReason, number>>>;
   readonly repair: RepairCounters;
   readonly fill: FillCounters;
   readonly drop: { readonly partitionsDropped: number };

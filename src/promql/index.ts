@@ -22,8 +22,10 @@ export { ReplicaLabels } from './pairs/replica-labels.ts';
 export { requestKey } from './plan/selectors.ts';
 export { CountedControl, LimitedQueryControl, type QueryLimits } from './query-control.ts';
 export type {
-  FragmentAnswer,
+  BeginSum,
+  FragmentRange,
   FragmentRequest,
+  FragmentSum,
   LabelRequest,
   Queryable,
   QueryControl,

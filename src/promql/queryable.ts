@@ -1,13 +1,16 @@
 // The interface between the PromQL engine and a storage. The same engine reads a node's own parts and head, the memory of a test, or
 // other nodes.
 import type {
+  Fallback,
   Labels,
   Matcher,
+  ReadNote,
   RollupField,
   Rollups,
   RollupWindows,
   SampleBuffer,
   SamplesNeed,
+  Tried,
 } from '../model/index.ts';
 
 export interface SelectRequest {
@@ -119,14 +122,19 @@ export interface FragmentRequest {
   readonly format?: string | undefined;
 }
 
-/** Each matching series is in exactly one of the frames, with all its samples from fromMs to toMs. */
-export interface FragmentAnswer {
-  /** The answer has the steps that read samples from this range only. */
+/** Fragments have the steps that read samples from this closed range only. */
+export interface FragmentRange {
   readonly fromMs: number;
   readonly toMs: number;
-  /** The results of `evaluateFragment`, one from each node. */
-  readonly frames: readonly Uint8Array[];
 }
+
+/** Takes the results of `evaluateFragment`, one at a time and in a fixed order, because the last digits of a sum depend on it. */
+export interface FragmentSum {
+  add(frame: Uint8Array): void;
+}
+
+/** Is called for each attempt. `control` counts the memory of the sum, which is released if the attempt is given up. */
+export type BeginSum<Sum extends FragmentSum> = (range: FragmentRange, control: QueryControl) => Sum;
 
 export interface Queryable {
   /** Returns one selection per request, in their order. The engine selects once for each stretch of a range. */
@@ -136,10 +144,18 @@ export interface Queryable {
   /** Roughly how many series each request selects, without asking other nodes. Undefined unless the series are sharded among nodes. */
   estimate?(requests: readonly SelectRequest[], control: QueryControl): Promise<number[] | undefined>;
   /**
-   * Asks the nodes that hold the series to aggregate them. Undefined: not possible now, or slower. The engine then selects samples. It asks
-   * again for steps that the answer lacks. Must not throw an error that reading the samples would avoid.
+   * Asks the nodes that hold the series to aggregate them. Each matching series is in exactly one fragment of the sum, with all its samples
+   * in the sum's range. The engine asks again for steps beyond that range, and selects samples if the request is declined or fails.
    */
-  fragments?(request: FragmentRequest, control: QueryControl): Promise<FragmentAnswer | undefined>;
+  fragments?<Sum extends FragmentSum>(
+    request: FragmentRequest,
+    begin: BeginSum<Sum>,
+    control: QueryControl,
+  ): Promise<Tried<Sum>>;
+  /** Says why the engine gives up a sum that it has got. */
+  noteFallback?(fallback: Fallback): void;
+  /** How the reads so far went. Left out on a single node. */
+  readNotes?(): readonly ReadNote[];
   /** Label sets of matching series that may have a sample in the range, sorted. */
   series(request: LabelRequest, control: QueryControl): Promise<Labels[]>;
   /** Sorted by UTF-8 bytes. */
@@ -153,4 +169,4 @@ export interface Queryable {
 }
 
 /** What the evaluation of a query needs of a Queryable. */
-export type SampleSource = Pick<Queryable, 'select' | 'fragments' | 'estimate'>;
+export type SampleSource = Pick<Queryable, 'select' | 'fragments' | 'noteFallback' | 'estimate'>;

@@ -5,7 +5,7 @@ import { hourMs, minuteMs } from '../base/index.ts';
 import { companionOf, Labels, nameMatcher, SampleBuffer } from '../model/index.ts';
 import { PromqlEngine } from './engine.ts';
 import { evaluateFragment } from './fragments/evaluate-fragment.ts';
-import { shareOf } from '../../test/fixtures/promql/share.ts';
+import { playedFragments, shareOf } from '../../test/fixtures/promql/share.ts';
 import { MemoryQueryable } from './memory-queryable.ts';
 import { ReplicaLabels } from './pairs/replica-labels.ts';
 import { LimitedQueryControl } from './query-control.ts';
@@ -47,7 +47,7 @@ test('a node aggregates for another by the replica labels of that one', async ()
   const evaluateFor = async (...names: string[]): Promise<unknown> => {
     const asked: FragmentRequest[] = [];
     const cluster = Object.assign(new MemoryQueryable(), {
-      fragments: async (each: FragmentRequest) => void asked.push(each),
+      fragments: playedFragments((each) => void asked.push(each)),
     });
     await new PromqlEngine().instantQuery({ text: 'sum(m)', timeMs: 1000 }, viewOf(cluster, ...names), control);
     return evaluateFragment(

@@ -61,9 +61,11 @@ export function seriesView(
   const select: Queryable['select'] = (requests, control) => selectRolledUp(ofPairs, requests, control);
   const ofStored = <Request extends Pick<SelectRequest, 'matchers'>>(request: Request): Request =>
     samplesOf({ ...request, matchers: ofTenants(request.matchers, tenants) });
-  const ask: Queryable['fragments'] =
-    stored.fragments && (async (request, control) => stored.fragments?.(ofStored(request), control));
-  const coordinator = ask && new FragmentCoordinator({ ask, select, replicaLabels, tenants, censuses: known.censuses });
+  const ofOwners = stored.fragments?.bind(stored);
+  const ask: Queryable['fragments'] = ofOwners && ((request, ...rest) => ofOwners(ofStored(request), ...rest));
+  const noteFallback: Queryable['noteFallback'] = (fallback) => stored.noteFallback?.(fallback);
+  const coordinator =
+    ask && new FragmentCoordinator({ ask, select, noteFallback, replicaLabels, tenants, censuses: known.censuses });
   return {
     ofEachServer,
     select: (requests, control) => selectRolledUp(united, requests, control),
@@ -80,6 +82,8 @@ export function seriesView(
         replicaLabels,
       ),
     warnings: () => stored.warnings?.() ?? [],
-    ...(coordinator && { fragments: (request, control) => coordinator.fragments(request, control) }),
+    noteFallback,
+    ...(stored.readNotes && { readNotes: stored.readNotes.bind(stored) }),
+    ...(coordinator && { fragments: coordinator.fragments.bind(coordinator) }),
   };
 }

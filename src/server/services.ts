@@ -170,9 +170,12 @@ export class NodeServices {
       compactor,
       ruleReports: () => this.rules.gatherReports(),
       clusterReads: config.cluster && {
-        open: (selection, options) => this.joinedMember().openRead(selection, options),
+        open: (asked, deadlineMs) => this.joinedMember().openRead(asked, deadlineMs),
+        newPin: () => this.joinedMember().newPin(),
+        isReadByAll: (format) => this.joinedMember().reader?.isReadByAll(format) === true,
         owners: (partition) => this.joinedMember().owners(partition),
-        ownShare: () => this.joinedMember().ownShare(),
+        ownedFraction: () => this.joinedMember().reader?.ownedFraction(),
+        countFallback: (reason) => this.joinedMember().reader?.countFallback(reason),
         suspectOwn: () => this.joinedMember().suspectOwn(),
       },
     });

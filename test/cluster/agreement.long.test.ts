@@ -27,14 +27,14 @@ const sources = [
 const metrics = ['plain_total', 'paired_total', 'latency'];
 let site: RecentSite;
 
-/** The counters do not rise evenly, so a missing sample changes their rates. */
+/** The counters do not rise evenly, so a missing sample changes their rates. Floats have all digits, so that their frames stay large. */
 function scraped(minutes: readonly number[], count = podsCount): SymbolizedSeries[] {
   return sources.flatMap(({ labels, kind, phaseMs }) =>
     Array.from({ length: count }, (_, pod) => {
       const scrapes = minutes.map((minute): Scrape => ({
         timeMs: firstMs + minute * minuteMs + phaseMs,
         kind,
-        value: (pod + 1) * Math.round(1 + minute * minute),
+        value: (pod + 1) * Math.round(1 + minute * minute) + (kind === 'float' ? Math.abs(Math.sin(pod + minute)) : 0),
         startMs: 0,
       }));
       return { ...sentSeries({ ...labels, team: `${pod % 5}`, pod: `${pod}` }, scrapes), exemplars: [] };
@@ -113,6 +113,30 @@ test('a small aggregation is one read', async () => {
   assert.deepEqual([counted('agreements'), counted('plans') - counted('stale')], [0, 1]);
 });
 
+/** The ways that an instant query takes at the first member. */
+async function waysOf(query: string): Promise<string[]> {
+  const parameters = new URLSearchParams({ query, time: at(30), explain: 'true' });
+  const { data } = (await (await request(`${site.memberUrl}/api/v1/query?${parameters}`)).json()) as {
+    data: { explain: { reads: Record<string, string>[] } };
+  };
+  return data.explain.reads.map(({ way, outcome, reason, member }) => [way, outcome, reason, member].join(' ').trim());
+}
+
+test('an explanation names the ways, and the metric counts a fallback but no choice', async () => {
+  const without = (ways: string[]): string[] => ways.filter((way) => !/retried|recent|backlog/.test(way));
+  assert.deepEqual(without(await waysOf('plain_total{pod="1"}')), ['samples complete']);
+  assert.deepEqual(without(await waysOf('sum(rate(plain_total[20m]))')), ['comparison complete', 'push_down complete']);
+  assert.deepEqual(without(await waysOf('sum(plain_total{pod="1"} offset -14m)')), [
+    'comparison declined few_samples',
+    'samples complete',
+  ]);
+  const tied = without(await waysOf('topk(1, 0 * rate(plain_total[20m]))'));
+  assert.deepEqual(tied.slice(-2), ['push_down declined inexact', 'samples complete']);
+  const metrics = await (await request(`${site.memberUrl}/metrics`)).text();
+  assert.match(metrics, /^timbala_cluster_read_fallbacks_total\{reason="inexact"\} [1-9]/m);
+  assert.doesNotMatch(metrics, /reason="few_samples"|fallbacks_total\{reason="bug"\} [1-9]/);
+});
+
 test('members that were killed in turn have different gaps, and the results stay right', async () => {
   for (const [index, minute] of missedMinutes.entries()) {
     const member = site.cluster.nodes[index + 1];
@@ -171,4 +195,9 @@ test('ten years of a few series take a few reads', async () => {
     const counted = await site.counted(() => compare({ query, start: at(days[0] ?? 0), end: at(0), step: '4d' }));
     assert.ok(counted('plans') - counted('stale') < 30, `${counted('plans')} reads for ${query}`);
   }
+});
+
+test('an explanation names the member that has failed', async () => {
+  await site.cluster.nodes[2]?.kill();
+  assert.match((await waysOf('plain_total')).at(-1) ?? '', /^samples complete member_failed \S+$/);
 });

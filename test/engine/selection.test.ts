@@ -17,6 +17,7 @@ import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import { HeadIndex } from '../../src/storage/head/head-postings.ts';
 import { ListLabels } from '../../src/storage/reader/list-labels.ts';
 import { openWorld } from '../crash/world.ts';
+import { playedFragments } from '../fixtures/promql/share.ts';
 import { allPods, inSession, openPods, places, pods } from './pods.ts';
 
 const control = new LimitedQueryControl();
@@ -85,7 +86,7 @@ test('digests read no labels, and a repeated fragment only those of the first se
   mock,
 }) => {
   let asked: FragmentRequest | undefined;
-  const fragments = async (request: FragmentRequest) => void (asked = request);
+  const fragments = playedFragments((request) => void (asked = request));
   await engine.instantQuery({ text: byZone, timeMs }, Object.assign(new MemoryQueryable(), { fragments }), control);
   const world = await openPods('both');
   const { reader } = world.storage;

@@ -1,12 +1,12 @@
 // One storage, read as if its partitions were spread over three nodes: the real questions, answers and their union, with a plan that is
 // made here. For some days, each partition is read from two nodes, as it is while copies may differ.
-import { dayMs, type Handlers, partitionsBytes, present, RpcPeer, TimbalaError } from '../../src/base/index.ts';
+import { dayMs, type Handlers, partitionsBytes, present, RpcPeer } from '../../src/base/index.ts';
 import type { ReadEvent, ReadSelection } from '../../src/cluster/index.ts';
 import type { ClusterReadHandlers } from '../../src/distributed/index.ts';
 import { AnswerReader } from '../../src/distributed/read/answer-reader.ts';
 import { fragmentEvaluator } from '../../src/distributed/read/fragment-evaluator.ts';
 import { ClusterSession, ReadIds } from '../../src/distributed/read/index.ts';
-import type { ReadSegment } from '../../src/model/index.ts';
+import { declined, type ReadSegment } from '../../src/model/index.ts';
 import { createInlineChannel } from '../../src/ports/index.ts';
 import { decodeFragmentRequest, fragmentRequestKind } from '../../src/promql/fragments/fragment-request.ts';
 import { KnownSelectors, type Queryable, ReplicaLabels, seriesView } from '../../src/promql/index.ts';
@@ -44,7 +44,7 @@ export class SpreadStore {
     this.#answers = new AnswerReader(world.storage.reader, fragmentEvaluator(world.clock));
     const [workerEnd, mainEnd] = createInlineChannel();
     let events: AsyncGenerator<ReadEvent, void> | undefined;
-    const next = async (): Promise<ReadEvent> => (await events?.next())?.value ?? { kind: 'end', warnings: [] };
+    const next = async (): Promise<ReadEvent> => (await events?.next())?.value ?? { kind: 'complete', retries: [] };
     void new RpcPeer(mainEnd, {
       open: ({ selection }: { selection: ReadSelection }) => {
         this.asked.push(askedBy(selection));
@@ -53,9 +53,10 @@ export class SpreadStore {
       },
       next,
       cancel: () => undefined,
-      forgetSurvey: () => undefined,
+      unpin: () => undefined,
+      countFallback: () => undefined,
       // This plan has no rounds of agreement, like a cluster with an older member.
-      ownShare: () => undefined,
+      ownedFraction: () => undefined,
     } satisfies Handlers);
     this.#main = new RpcPeer(workerEnd);
   }
@@ -66,7 +67,7 @@ export class SpreadStore {
       selection.fromMs <= doubtful.toMs &&
       selection.toMs >= doubtful.fromMs
     ) {
-      throw new TimbalaError('READ_NOT_SHARED', 'single owners do not serve these days');
+      return yield { kind: 'declined', fallback: { reason: 'no_owner' }, retries: [] };
     }
     const segmentsOf = (node: number): ReadSegment[] => {
       const partitions = (of: number) => new Uint8Array(partitionsBytes).fill(present(bitsOfNodes[of % 3], 'node'));
@@ -85,19 +86,19 @@ export class SpreadStore {
       own: segmentsOf(0),
       others: ['1', '2'],
       othersFromMs: selection.fromMs,
-      shared: [],
+      overlaps: [],
     };
     for (const node of [1, 2]) {
       for await (const frame of this.#answers.read(selection, segmentsOf(node))) {
         this.sentBytes += frame.length;
-        yield { kind: 'frame', from: String(node), isShared: false, frame };
+        yield { kind: 'frame', from: String(node), overlapsOwn: false, frame };
       }
     }
   }
 
   /** Calls `ask` with the view that a query has of the cluster. Other nodes do not aggregate. */
   withView<Result>(ask: (view: Queryable) => Promise<Result>): Promise<Result> {
-    return this.withAggregations((view) => ask({ ...view, fragments: () => Promise.resolve(undefined) }));
+    return this.withAggregations((view) => ask({ ...view, fragments: async () => declined({ reason: 'all_local' }) }));
   }
 
   /** Like `withView`, but other nodes aggregate. */

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../src/base/index.ts';
-import { shareOf } from '../fixtures/promql/share.ts';
+import { playedFragments, shareOf } from '../fixtures/promql/share.ts';
 import { evaluateFragment, LimitedQueryControl, type Queryable } from '../../src/promql/index.ts';
 import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import { endMs, loadHistograms, makeHistogramData, startMs } from '../differential/histogram-data.ts';
@@ -65,7 +65,7 @@ test(`random aggregations of histograms answer as over all series (seed ${seed},
         hasSelected = true;
         return all.select(requests, control);
       },
-      fragments: async ({ encoded, reach }) => {
+      fragments: playedFragments(async ({ encoded, reach }) => {
         const lastMs = reach.startMs + (reach.stepsCount - 1) * reach.stepMs;
         const range = {
           fromMs: reach.startMs - reach.beforeMs + pick(random, [0, 0, 0, 1]),
@@ -76,7 +76,7 @@ test(`random aggregations of histograms answer as over all series (seed ${seed},
         const frames = await Promise.all(shares.map(evaluate));
         hasSums ||= frames.some(([version]) => version === 2);
         return { ...range, frames };
-      },
+      }),
     } satisfies Partial<Queryable>);
     const text = nextText(random, queries);
     const timeMs = startMs + random.below(endMs - startMs);

@@ -4,11 +4,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorMessage, SeededRandom, TimbalaError } from '../../src/base/index.ts';
 import { Labels } from '../../src/model/index.ts';
-import { shareOf } from '../fixtures/promql/share.ts';
+import { playedFragments, shareOf } from '../fixtures/promql/share.ts';
 import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import {
   evaluateFragment,
-  type FragmentAnswer,
   type FragmentRequest,
   LimitedQueryControl,
   PromqlEngine,
@@ -63,14 +62,14 @@ class SharedQueryable implements Queryable {
   labelNames: Queryable['labelNames'] = (request, control) => this.#all.labelNames(request, control);
   labelValues: Queryable['labelValues'] = (name, request, control) => this.#all.labelValues(name, request, control);
 
-  async fragments(request: FragmentRequest): Promise<FragmentAnswer> {
+  fragments = playedFragments(async (request) => {
     const range = this.#rangeOf(request);
     const evaluate = (share: Queryable): Promise<Uint8Array> =>
       evaluateFragment(request.encoded, range, shareOf(share, range), unlimited(), { stretchMs });
     const frames = await Promise.all(this.#shares.map(evaluate));
     this.answeredCount++;
     return { ...range, frames };
-  }
+  });
 }
 
 type Ask = (queryable: Queryable) => Promise<QueryResult>;

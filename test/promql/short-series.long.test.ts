@@ -12,7 +12,7 @@ import {
   type QueryValue,
 } from '../../src/promql/index.ts';
 import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
-import { shareOf } from '../fixtures/promql/share.ts';
+import { playedFragments, shareOf } from '../fixtures/promql/share.ts';
 
 const podsCount = 150;
 /** A month. */
@@ -63,11 +63,11 @@ const store = storeOf(0, 1);
 const shares = [storeOf(0), storeOf(1)];
 const cluster: Queryable = Object.assign(new MemoryQueryable(), {
   select: () => assert.fail('the owners have not aggregated'),
-  fragments: async ({ encoded, reach }) => {
+  fragments: playedFragments(async ({ encoded, reach }) => {
     const range = { fromMs: reach.startMs - reach.beforeMs, toMs: endMs + reach.afterMs };
     const frames = shares.map((share) => evaluateFragment(encoded, range, shareOf(share), limited()));
     return { ...range, frames: await Promise.all(frames) };
-  },
+  }),
 } satisfies Partial<Queryable>);
 
 function pointsAt(timeMs: number, value: QueryValue): string[] {

@@ -179,9 +179,9 @@ test('it catches a fragment without its tenant', async (t) => {
   t.mock.method(
     ClusterSession.prototype,
     'fragments',
-    function planted(this: ClusterSession, ...[request, control]: Parameters<typeof fragments>) {
+    function planted(this: ClusterSession, ...[request, ...rest]: Parameters<typeof fragments>) {
       const encoded = encodeFragmentRequest({ ...decodeFragmentRequest(request.encoded), tenants: defaultTenants });
-      return fragments.call(this, { ...request, encoded }, control);
+      return fragments.call(this, { ...request, encoded }, ...rest);
     },
   );
   // Owners aggregate only when repair has compared their copies.

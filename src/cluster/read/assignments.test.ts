@@ -7,9 +7,9 @@ import { cellKey } from '../contracts.ts';
 import { MarksTable } from '../marks/index.ts';
 import { Assignments } from './assignments.ts';
 import { partitionsIn } from './bitmaps.ts';
-import { AloneMemory, planWholeAlone } from './plan-alone.ts';
 import type { PlanInput } from './plan-input.ts';
 import { PlanMemory, planRead } from './plan.ts';
+import { chooseWithoutWitnesses, PushDownPlans } from './push-down-plans.ts';
 
 const names = ['a', 'b', 'c', 'd', 'e', 'f'];
 const ownerSets = names.map((_, first) => [...names, ...names].slice(first, first + 3));
@@ -27,7 +27,7 @@ function inputOf(tables: readonly MarksTable[], change: Partial<PlanInput>): Pla
     rank: () => 0,
     maySpare: true,
     unsparable: new Set(),
-    suspects: new Set(),
+    avoided: new Set(),
     ...change,
   };
 }
@@ -39,25 +39,28 @@ test('whatever changes, a memory gives what a new one gives, and leaves earlier 
     windowStartMs: fc.constantFrom(undefined, 0, windowMs),
     listed: fc.subarray(names),
     isCleared: fc.boolean(),
-    suspects: fc.subarray(names, { maxLength: 1 }),
+    avoided: fc.subarray(names, { maxLength: 1 }),
     heardCount: fc.constantFrom(6, 6, 6, 3),
     windows: fc.subarray([0, windowMs]),
   });
   fc.assert(
     fc.property(
-      fc.constantFrom(PlanMemory, AloneMemory),
+      fc.constantFrom<() => Assignments>(
+        () => new PlanMemory(),
+        () => new Assignments(chooseWithoutWitnesses),
+      ),
       fc.array(step, { maxLength: 20, size: 'max' }),
-      (Memory, steps) => {
+      (newMemory, steps) => {
         const tables = names.map(() => new MarksTable());
-        const memory = new Memory();
-        const results = steps.map(({ at, listed, isCleared, suspects, heardCount, windows, ...scope }) => {
+        const memory = newMemory();
+        const results = steps.map(({ at, listed, isCleared, avoided, heardCount, windows, ...scope }) => {
           const table = tables[at] ?? assert.fail();
           if (isCleared) for (const mark of table.all().take(1)) table.clear(mark.scope);
           if (scope.windowStartMs === undefined) table.markPartition(scope.partition);
           else table.markWritten([cellKey(scope.partition, scope.windowStartMs)]);
           for (const owner of listed) table.confirm(scope, table.get(scope)?.version ?? 0, owner);
-          const input = inputOf(tables.slice(0, heardCount), { suspects: new Set(suspects) });
-          return [memory.of(input, windows), new Memory().of(input, windows)];
+          const input = inputOf(tables.slice(0, heardCount), { avoided: new Set(avoided) });
+          return [memory.of(input, windows), newMemory().of(input, windows)];
         });
         for (const [derived, fresh] of results) assert.deepEqual(derived, fresh);
       },
@@ -65,15 +68,16 @@ test('whatever changes, a memory gives what a new one gives, and leaves earlier 
   );
 });
 
-test('a changed mark costs its partition, and a new suspect those that it owns, for samples and for aggregations', () => {
-  for (const [plan, memory] of [
-    [planRead, new PlanMemory()],
-    [planWholeAlone, new AloneMemory()],
-  ] as const) {
+test('a changed mark costs its partition, and an avoided member those that it owns, for samples and for aggregations', () => {
+  const [samples, pushDowns] = [new PlanMemory(), new PushDownPlans()];
+  for (const plan of [
+    (input: PlanInput) => planRead(input, samples),
+    (input: PlanInput) => pushDowns.planWholeRange(input),
+  ]) {
     const tables = names.map(() => new MarksTable());
-    const plannedCount = (suspects: string[] = []): number => {
+    const plannedCount = (avoided: string[] = []): number => {
       const counters = { plannedPartitions: 0 };
-      assert.ok(plan(inputOf(tables, { counters, partitionsCount: 60_000, suspects: new Set(suspects) }), memory));
+      assert.ok(plan(inputOf(tables, { counters, partitionsCount: 60_000, avoided: new Set(avoided) })));
       return counters.plannedPartitions;
     };
     assert.deepEqual([plannedCount(), plannedCount()], [60_000, 0]);
@@ -94,13 +98,13 @@ test('partitions are taken for alike only where all that was told of them is', (
   }));
   const heard = new Map(layers.map((layer, at) => [`n${at}`, new Map([[0, layer]])]));
   let decidedCount = 0;
-  const { shares } = new Assignments((_input, _owners, markers) => {
+  const { bySource } = new Assignments((_input, _owners, markers) => {
     decidedCount++;
     return { sources: [...markers.keys()].filter((name) => markers.get(name)?.[0]?.[0] === '1'), isOwnerless: false };
   }).of(inputOf([], { heard, partitionsCount: 1000 }), [0]);
   for (const [at, { lists }] of layers.entries()) {
     const odd = [...lists.keys()].filter((partition) => (lists[partition] ?? 0) % 2 === 1);
-    assert.deepEqual([...partitionsIn(shares.get(`n${at}`) ?? new Uint8Array())], odd);
+    assert.deepEqual([...partitionsIn(bySource.get(`n${at}`) ?? new Uint8Array())], odd);
   }
   assert.ok(decidedCount <= 600 + ownerSets.length);
 });

@@ -1,5 +1,5 @@
 // Remembers which nodes serve which partitions, and derives each assignment from the most similar one before. So a changed mark
-// costs the work of its partition, and a new suspect that of the partitions which it owns or marks. Everything is worked out only
+// costs the work of its partition, and a newly avoided member that of the partitions which it owns or marks. Everything is worked out only
 // for the first read after the owners have changed, for the first one without a certain member, and when most marks differ.
 //
 // Layers of marks never change, and are recognised by their identity. Bitmaps that were given out never change either.
@@ -27,16 +27,16 @@ export type ChooseSources = (input: PlanInput, owners: readonly NodeName[], mark
 
 export interface PartitionAssignment {
   /** None is empty. */
-  readonly shares: ReadonlyMap<NodeName, Uint8Array>;
+  readonly bySource: ReadonlyMap<NodeName, Uint8Array>;
   readonly ownerless: Uint8Array;
   readonly ownerlessCount: number;
 }
 
 /** All on which an assignment depends. */
 interface Basis {
-  /** What bears on every partition: which members were heard, and which may be skipped. */
+  /** What bears on every partition: which members were heard, and which may be spared. */
   readonly terms: string;
-  readonly suspects: ReadonlySet<NodeName>;
+  readonly avoided: ReadonlySet<NodeName>;
   /** The windows whose marks count. Undefined stands for the marks of whole partitions. */
   readonly windows: ReadonlySet<number | undefined>;
   /** The layers of these windows. */
@@ -47,7 +47,7 @@ interface Remembered extends Basis {
   readonly assignment: PartitionAssignment;
 }
 
-/** Valid for one reading node, as long as the owners are the same. */
+/** Valid for one coordinator, as long as the owners are the same. */
 export class Assignments {
   readonly #choose: ChooseSources;
   /** The last used comes first. */
@@ -75,11 +75,11 @@ export class Assignments {
   }
 
   /** `isSuperseded`: nothing but its marks can differ. */
-  #nearest({ terms, suspects, windows }: Basis): { base: Remembered | undefined; isSuperseded: boolean } {
+  #nearest({ terms, avoided, windows }: Basis): { base: Remembered | undefined; isSuperseded: boolean } {
     let [base, distanceMin]: [Remembered | undefined, number] = [undefined, Number.POSITIVE_INFINITY];
     for (const each of this.#known) {
       if (each.terms !== terms || !each.windows.isSubsetOf(windows)) continue;
-      const distance = windows.size - each.windows.size + suspects.symmetricDifference(each.suspects).size;
+      const distance = windows.size - each.windows.size + avoided.symmetricDifference(each.avoided).size;
       if (distance < distanceMin) [base, distanceMin] = [each, distance];
     }
     return { base: base ?? this.#known.find((each) => each.terms === terms), isSuperseded: distanceMin === 0 };
@@ -96,7 +96,7 @@ export class Assignments {
     if (input.counters) input.counters.plannedPartitions += partitions.length;
     const empty = new Uint8Array((input.partitionsCount + 7) >> 3);
     const kept = (bitmap: Uint8Array | undefined): Uint8Array => (bitmap ? without(bitmap, partitions) : empty.slice());
-    const shares = new Map(Array.from(marks.keys(), (name) => [name, kept(base?.shares.get(name))]));
+    const bySource = new Map(Array.from(marks.keys(), (name) => [name, kept(base?.bySource.get(name))]));
     const ownerless = kept(base?.ownerless);
     const layers = [...marks].flatMap(([name, own]) => Array.from(own.values(), (layer) => ({ name, layer })));
     const kinds = kindsOf(partitions, layers);
@@ -110,28 +110,28 @@ export class Assignments {
       let holders = byKind.get(kind);
       if (!holders) {
         const { sources, isOwnerless } = this.#choose(input, owners, markersOf(partition, layers));
-        holders = [...sources.map((name) => shares.get(name) as Uint8Array), ...(isOwnerless ? [ownerless] : [])];
+        holders = [...sources.map((name) => bySource.get(name) as Uint8Array), ...(isOwnerless ? [ownerless] : [])];
         byKind.set(kind, holders);
       }
       for (const bitmap of holders) addPartition(bitmap, partition);
     }
-    for (const [name, bitmap] of shares) {
-      const before = base?.shares.get(name);
-      if (areEqual(bitmap, empty)) shares.delete(name);
-      // shares.ts remembers the divisions of a bitmap by its identity.
-      else if (before && areEqual(bitmap, before)) shares.set(name, before);
+    for (const [name, bitmap] of bySource) {
+      const before = base?.bySource.get(name);
+      if (areEqual(bitmap, empty)) bySource.delete(name);
+      // bySource.ts remembers the divisions of a bitmap by its identity.
+      else if (before && areEqual(bitmap, before)) bySource.set(name, before);
     }
     const countIn = (bitmap: Uint8Array = empty): number =>
       areEqual(bitmap, empty) ? 0 : partitions.filter((partition) => holdsPartition(bitmap, partition)).length;
     return {
-      shares,
+      bySource,
       ownerless,
       ownerlessCount: (base?.ownerlessCount ?? 0) - countIn(base?.ownerless) + countIn(ownerless),
     };
   }
 }
 
-function basisOf({ heard, maySpare, unsparable, suspects }: PlanInput, windowStarts: readonly number[]): Basis {
+function basisOf({ heard, maySpare, unsparable, avoided }: PlanInput, windowStarts: readonly number[]): Basis {
   const windows = new Set<number | undefined>([undefined]);
   const marks = new Map<NodeName, HeardMarks>();
   for (const [name, all] of heard) {
@@ -145,7 +145,7 @@ function basisOf({ heard, maySpare, unsparable, suspects }: PlanInput, windowSta
     marks.set(name, layers);
   }
   const terms = JSON.stringify([maySpare, [...unsparable], [...heard.keys()]]);
-  return { terms, suspects: suspects.intersection(heard), windows, marks };
+  return { terms, avoided: avoided.intersection(heard), windows, marks };
 }
 
 /** Undefined if they are more than half of all: to begin from nothing is quicker then. */
@@ -162,7 +162,7 @@ function changedPartitions({ partitionsCount, owners }: PlanInput, before: Basis
     const earlier = before.marks.get(name);
     for (const [start, layer] of layers) forEachDifference(add, layer, earlier?.get(start));
     for (const [start, layer] of earlier ?? []) if (!layers.has(start)) forEachDifference(add, layer);
-    if (before.suspects.has(name) !== now.suspects.has(name)) {
+    if (before.avoided.has(name) !== now.avoided.has(name)) {
       for (const layer of layers.values()) forEachDifference(add, layer);
       for (let partition = 0; partition < partitionsCount; partition++)
         if (owners(partition).includes(name)) add(partition);

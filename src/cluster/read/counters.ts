@@ -20,7 +20,7 @@ export interface ReadCounters {
   /** Reads of other nodes that were answered, and those that were refused because too many were waiting. */
   served: number;
   refused: number;
-  /** Reads that must count no sample twice, and those of them that were not worthwhile. */
+  /** Push-downs that were tried without a comparison, and those of them that the marks did not allow. Metrics have these names. */
   shared: number;
   notShared: number;
   /** Agreements that were begun, and rounds of aggregation that left disputed partitions to a read of samples. */

@@ -30,17 +30,21 @@ test('while marks are steady, a read is one request for each member; after a cha
   const { stage, read } = await clusterOf(5);
   const asking = stage.other();
   const first = await read(asking);
-  const sourcesCount = first['read'] ?? 0;
+  const sourcesCount = first['read-named'] ?? 0;
   assert.equal(first['marks-changed'], 4);
   const { 'marks-changed': besideCount = 0, ...shares } = await read(asking);
-  assert.deepEqual([shares, besideCount], [{ 'read-early': sourcesCount }, 4 - sourcesCount]);
+  assert.deepEqual([shares, besideCount], [{ 'read-named': sourcesCount }, 4 - sourcesCount]);
 
   stage.write(asking, { ...stage.cluster.newSample(series), timestampMs: stage.cluster.nowMs - 5 * secondMs });
   await stage.pass(100);
-  const refused = await read(asking);
-  assert.ok(refused['read-early'] && refused['read'], 'the read begins again');
-  assert.equal((await read(asking))['read-early'], undefined);
-  assert.equal((await read(asking))['read'], undefined);
+  const { counters } = stage.node(asking).reader;
+  await read(asking);
+  assert.deepEqual([counters.early, counters.stale], [2, 1], 'the read begins again');
+  assert.equal(stage.node(asking).reader.fallbacksCounts.backlog_changed, 1);
+  assert.equal((await read(asking))['marks-changed'], 4);
+  assert.equal(counters.early, 2);
+  await read(asking);
+  assert.deepEqual([counters.early, counters.stale], [3, 1]);
   stage.end();
 });
 

@@ -24,9 +24,11 @@ test('a read of one copy asks one owner, none at an owner, and another if the fi
   const read = async (at: string): Promise<string | undefined> => {
     asked.length = 0;
     const selection = { fromMs: 0, toMs: stage.cluster.nowMs, wanted: new Uint8Array() };
-    const stream = stage.node(at).reader.open(selection, { deadlineMs: minuteMs, oneCopyOf: partitionOf(series) });
+    const stream = stage
+      .node(at)
+      .reader.open({ selection, request: { kind: 'one-copy', partition: partitionOf(series) } }, minuteMs);
     let source: string | undefined;
-    for (let event = await stream.next(); event.kind !== 'end'; event = await stream.next())
+    for (let event = await stream.next(); event.kind === 'plan' || event.kind === 'frame'; event = await stream.next())
       source = event.kind === 'frame' ? event.from : event.own[0] && at;
     return source;
   };

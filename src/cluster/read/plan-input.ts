@@ -1,4 +1,4 @@
-// What the plan of a read is made from: the marks that members have told, the topology, and what the reading node prefers.
+// What the plan of a read is made from: the marks that members have told, the topology, and what the coordinator prefers.
 import type { NodeName } from '../contracts.ts';
 import type { OwnerToken } from '../decisions.ts';
 import type { HeardLayer } from '../marks/index.ts';
@@ -18,11 +18,11 @@ export interface PlanInput {
   token(name: NodeName): OwnerToken;
   /** Owners are tried by their rank, the lowest first, and then in the order of their partition. */
   rank(name: NodeName): number;
-  /** For each cell, one node with a mark may be skipped. Set only if nothing else is left out. */
+  /** For each cell, one node with a mark may be spared. Set only if nothing else is left out. */
   readonly maySpare: boolean;
-  /** Nodes that are never skipped, because no other node may have their samples. */
+  /** Nodes that are never spared, because no other node may have their samples. */
   readonly unsparable: ReadonlySet<NodeName>;
-  /** Nodes that failed or were slow recently during a read. They are read only if the others do not suffice. */
-  readonly suspects: ReadonlySet<NodeName>;
+  /** These are read only if the others do not suffice (health.ts). */
+  readonly avoided: ReadonlySet<NodeName>;
   readonly counters?: Pick<ReadCounters, 'plannedPartitions'>;
 }

@@ -30,7 +30,7 @@ function input(heard: Record<string, HeardMarks>, change: Partial<PlanInput> = {
     rank: () => 0,
     maySpare: false,
     unsparable: new Set(),
-    suspects: new Set(),
+    avoided: new Set(),
     ...change,
   };
 }
@@ -88,8 +88,8 @@ test('one node with a mark may be skipped, but none that may have the only copy'
 });
 
 test('a node that failed recently is read only if others do not suffice', () => {
-  const of = (heard: Record<string, HeardMarks>, suspects: string[], change: Partial<PlanInput> = {}): string =>
-    planned(input(heard, { partitionsCount: 1, suspects: new Set(suspects), ...change }))
+  const of = (heard: Record<string, HeardMarks>, avoided: string[], change: Partial<PlanInput> = {}): string =>
+    planned(input(heard, { partitionsCount: 1, avoided: new Set(avoided), ...change }))
       .map((source) => source.charAt(0))
       .join('');
   const everyone = { a: none, b: none, c: none };
@@ -150,7 +150,7 @@ test('one memory gives what planning anew gives, and follows the marks', () => {
     input({ a: none, d: marks }),
     input({ a: marks, b: none, d: marks }, { maySpare: true }),
     input({ a: marks, b: none, d: marks }, { maySpare: true, unsparable: new Set(['d']) }),
-    input({ a: marks, b: none, d: marks }, { maySpare: true, suspects: new Set(['a']) }),
+    input({ a: marks, b: none, d: marks }, { maySpare: true, avoided: new Set(['a']) }),
   ]) {
     assert.deepEqual(planRead(after, memory), planRead(after));
   }

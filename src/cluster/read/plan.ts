@@ -1,6 +1,5 @@
-// Decides which nodes are read for which partitions, by the dirty marks of all members. One owner alone is read if every mark
-// of another node lists it, or there are none. Otherwise one owner is read, and all nodes with a mark. Pure functions:
-// `reader.ts` asks and reads.
+// Decides which nodes are read for which partitions, by the dirty marks of all members. An owner is *complete* in a cell if every mark of
+// another node lists it, or there are none; then it is the only source. Otherwise the sources are one owner and the nodes with a mark.
 //
 // Why this is complete: when a sample is acknowledged, at least two stores have it and have marked it. A mark is cleared only
 // when all owners have confirmed it. At most one store is left out. So either a node that answered has a mark for the cell: it
@@ -36,7 +35,7 @@ export function segmentsOf(fromMs: number, toMs: number, heard: ReadonlyMap<Node
 }
 
 /** Every mark of another node lists it, so it has everything that was acknowledged. */
-export function isAlone(owner: NodeName, markers: Markers, input: PlanInput): boolean {
+export function isComplete(owner: NodeName, markers: Markers, input: PlanInput): boolean {
   return [...markers].every(
     ([name, lists]) => name === owner || lists.every((list) => list.includes(input.token(owner))),
   );
@@ -44,34 +43,34 @@ export function isAlone(owner: NodeName, markers: Markers, input: PlanInput): bo
 
 /** The owners that were heard, the best first. */
 export function rankedOwners(input: PlanInput, all: readonly NodeName[], rank = input.rank): NodeName[] {
-  const { heard, suspects } = input;
+  const { heard, avoided } = input;
   return all
     .filter((name) => heard.has(name))
-    .sort((a, b) => Number(suspects.has(a)) - Number(suspects.has(b)) || rank(a) - rank(b));
+    .sort((a, b) => Number(avoided.has(a)) - Number(avoided.has(b)) || rank(a) - rank(b));
 }
 
 /** The nodes with a mark that must be read beside the first of the ranked `owners`. */
 export function sourcesBeside(input: PlanInput, owners: readonly NodeName[], markers: Markers): NodeName[] {
   const others = [...markers.keys()].filter((name) => name !== owners[0]);
-  // An owner with a mark is one of the nodes with marks: another one can be skipped only if there are at least two.
+  // An owner with a mark is one of the nodes with marks: another one can be spared only if there are at least two.
   if (!input.maySpare || owners.length === 0 || markers.size < 2) return others;
   const sparable = others.filter((name) => !input.unsparable.has(name));
-  // Each member is the last owner of as many partitions as any other, so all serve equal shares.
+  // Each member is the last owner of as many partitions as any other, so all do equal work.
   const spared =
-    sparable.find((name) => input.suspects.has(name)) ??
+    sparable.find((name) => input.avoided.has(name)) ??
     owners.findLast((name) => sparable.includes(name)) ??
     sparable[0];
   return others.filter((name) => name !== spared);
 }
 
 function chooseSources(input: PlanInput, all: readonly NodeName[], markers: Markers): SourceChoice {
-  const isSuspect = (name: NodeName): boolean => input.suspects.has(name);
+  const isAvoided = (name: NodeName): boolean => input.avoided.has(name);
   const owners = rankedOwners(input, all);
-  const alone = owners.find((owner) => isAlone(owner, markers, input));
-  if (alone !== undefined && !isSuspect(alone)) return { sources: [alone], isOwnerless: false };
+  const complete = owners.find((owner) => isComplete(owner, markers, input));
+  if (complete !== undefined && !isAvoided(complete)) return { sources: [complete], isOwnerless: false };
   const several = [...owners.slice(0, 1), ...sourcesBeside(input, owners, markers)];
   return {
-    sources: alone !== undefined && several.some(isSuspect) ? [alone] : several,
+    sources: complete !== undefined && several.some(isAvoided) ? [complete] : several,
     isOwnerless: owners.length === 0,
   };
 }
@@ -89,7 +88,7 @@ export function planRead(input: PlanInput, memory: Assignments = new PlanMemory(
   const end = (): void => {
     if (!last) return;
     const { plan, fromMs, toMs } = last;
-    for (const [name, partitions] of plan.shares) {
+    for (const [name, partitions] of plan.bySource) {
       const segments = sources.get(name) ?? [];
       segments.push({ fromMs, toMs, partitions });
       sources.set(name, segments);

@@ -1,36 +1,58 @@
-// A peer's share of a read, fetched frame by frame. If it fails, the plan becomes stale, and the next one leaves the peer out.
+// One split of a read, fetched from its source frame by frame. Every failure becomes a Setback with its reason.
 import { errorMessage, hasCode, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
+import { type Fallback, fallbackOf } from '../../model/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { NodeName } from '../contracts.ts';
 import type { Answer, Exchange, Question } from '../exchange.ts';
+import { formatsOf, type ToldFormats } from '../formats.ts';
 import { helloQuestion } from '../hello.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
-import { type PlannedRead, PlanStale, type RemoteRead } from './read-stream.ts';
-import type { Share } from './shares.ts';
+import type { ReadCounters } from './counters.ts';
+import type { SentBitmaps } from './named-bitmaps.ts';
+import type { PlannedRead, RemoteRead } from './read-stream.ts';
+import { Setback } from './request.ts';
 import {
   earlyReadQuestion,
+  namedReadQuestion,
   type OpenReadId,
   readEndQuestion,
   readMoreQuestion,
   type ReadPiece,
   readQuestion,
 } from './serve.ts';
+import type { Split } from './splits.ts';
 
-/** The peer has dropped a partition, changed its marks or ended the read meanwhile. The next plan takes that into account. */
-const replannedCodes = ['PEER_DROPPED', 'PEER_MARKS_CHANGED', 'READ_CANCELLED'] as const;
+/** The reason for an error of a source. */
+function setbackOf(error: unknown, member: NodeName): Fallback {
+  const detail = errorMessage(error);
+  if (hasCode(error, 'PEER_MARKS_CHANGED')) return { reason: 'backlog_changed', member };
+  // The source has dropped a partition, or has forgotten the read.
+  if (hasCode(error, 'PEER_DROPPED', 'READ_CANCELLED')) return { reason: 'cluster_changed', member, detail };
+  // The query itself is the cause, so any other node would answer the same.
+  if (error instanceof TimbalaError && /^(?:READ|QUERY)_/.test(error.code)) return fallbackOf(error, member);
+  return { reason: hasCode(error, 'BUCKET_UNAVAILABLE') ? 'bucket_unavailable' : 'member_failed', member, detail };
+}
+
+/** What the splits of all reads of a node need. */
+export interface PeerContext {
+  readonly state: NodeState;
+  readonly exchange: Exchange;
+  readonly timing: ClusterTiming;
+  readonly counters: ReadCounters;
+  readonly toldFormats: ToldFormats;
+  readonly bitmaps: SentBitmaps;
+}
 
 export interface AskedOfPeer {
   readonly planned: PlannedRead;
-  readonly share: Share;
+  readonly split: Split;
   readonly wanted: Uint8Array;
   readonly span: Span | undefined;
 }
 
 export class ReadOfPeer implements RemoteRead {
-  readonly #state: NodeState;
-  readonly #exchange: Exchange;
-  readonly #timing: ClusterTiming;
+  readonly #context: PeerContext;
   readonly #asked: AskedOfPeer;
   readonly #from: NodeName;
   readonly #signal: AbortSignal;
@@ -40,49 +62,67 @@ export class ReadOfPeer implements RemoteRead {
   #isClosed = false;
   #isDone = false;
 
-  constructor(state: NodeState, exchange: Exchange, timing: ClusterTiming, asked: AskedOfPeer, signal: AbortSignal) {
-    this.#state = state;
-    this.#exchange = exchange;
-    this.#timing = timing;
+  constructor(context: PeerContext, asked: AskedOfPeer, signal: AbortSignal) {
+    this.#context = context;
     this.#asked = asked;
-    this.#from = asked.share.from;
+    this.#from = asked.split.from;
     this.#signal = signal;
   }
 
   async next(): Promise<Uint8Array | undefined> {
     if (this.#isDone) return undefined;
     try {
-      const { read, frame, isLast } = await this.#ask();
+      const { read, frame, isLast } = this.#checked(await (this.#read ? this.#askMore(this.#read) : this.#askFirst()));
       this.#isDone = isLast;
       this.#read = isLast ? undefined : read;
       if (this.#isClosed) this.#endThere();
-      const { counters } = this.#asked.planned;
+      const { counters } = this.#context;
       counters.frames++;
       counters.bytes += frame.length;
       return frame;
     } catch (error) {
       reportIfBug(error);
-      throw this.#signal.aborted ? new PlanStale() : this.#stale(error);
+      throw error instanceof Setback ? error : new Setback(setbackOf(error, this.#from), error);
     }
   }
 
-  async #ask(): Promise<ReadPiece> {
-    if (this.#read) {
-      return this.#checked(await this.#put(readMoreQuestion, { read: this.#read, number: ++this.#number }));
+  #askMore(read: OpenReadId): Promise<Answer<ReadPiece>> {
+    return this.#put(readMoreQuestion, { read, number: ++this.#number });
+  }
+
+  /** Uses the latest question that the source knows. Recalled marks go with it, and the source refuses unless they are still its own. */
+  async #askFirst(): Promise<Answer<ReadPiece>> {
+    const [{ planned, split, wanted }, { state, toldFormats, bitmaps }, from] = [
+      this.#asked,
+      this.#context,
+      this.#from,
+    ];
+    const dropsCount = planned.survey.heard.get(from)?.dropsCount ?? 0;
+    const read = { ...planned.selection, wanted, segments: split.segments, dropsCount };
+    const assumed = planned.survey.assumed?.get(from);
+    const member = state.clusterState.member(from);
+    if (!member || !formatsOf(member, state.name, toldFormats).has('bitmaps'))
+      return assumed ? this.#put(earlyReadQuestion, { assumed, read }) : this.#put(readQuestion, read);
+    const ask = (): Promise<Answer<ReadPiece>> => {
+      const segments = split.segments.map((each) => ({ ...each, partitions: bitmaps.tell(from, each.partitions) }));
+      return this.#put(namedReadQuestion, { ...read, assumed, segments });
+    };
+    try {
+      return await ask();
+    } catch (error) {
+      if (!hasCode(error, 'PEER_BITMAP_UNKNOWN')) throw error;
+      bitmaps.forget(from);
+      return ask();
     }
-    const { planned, share, wanted } = this.#asked;
-    const dropsCount = planned.dropsCounts.get(this.#from) ?? 0;
-    const read = { ...planned.selection, wanted, segments: share.segments, dropsCount };
-    const assumed = planned.assumed?.get(this.#from);
-    return this.#checked(
-      await (assumed ? this.#put(earlyReadQuestion, { assumed, read }) : this.#put(readQuestion, read)),
-    );
   }
 
   async #put<Request>(question: Question<Request, ReadPiece>, request: Request): Promise<Answer<ReadPiece>> {
     const { span } = this.#asked;
     const signal = this.#signal;
-    const answer = this.#exchange.ask(this.#from, question, request, this.#timing.readDeadlineMs, { signal, span });
+    const answer = this.#context.exchange.ask(this.#from, question, request, this.#context.timing.readDeadlineMs, {
+      signal,
+      span,
+    });
     let stopWatching: (() => void) | undefined;
     try {
       // If the peer is silent, the attempt fails, and its signal cancels the question.
@@ -97,12 +137,12 @@ export class ReadOfPeer implements RemoteRead {
 
   /** Asks from time to time whether the peer responds at all, because a slow peer is not a dead one. */
   #watch(onSilent: () => void): () => void {
-    const { readProbeAfterMs, askDeadlineMs } = this.#timing;
+    const { readProbeAfterMs, askDeadlineMs } = this.#context.timing;
     let isOver = false;
     let timer: Timer | undefined;
     const probe = async (): Promise<void> => {
       try {
-        await this.#exchange.ask(this.#from, helloQuestion, {}, askDeadlineMs);
+        await this.#context.exchange.ask(this.#from, helloQuestion, {}, askDeadlineMs);
         if (!isOver) probeLater();
       } catch (error) {
         reportIfBug(error);
@@ -110,7 +150,7 @@ export class ReadOfPeer implements RemoteRead {
       }
     };
     const probeLater = (): void => {
-      timer = this.#state.clock.setTimer(readProbeAfterMs, () => void probe());
+      timer = this.#context.state.clock.setTimer(readProbeAfterMs, () => void probe());
     };
     probeLater();
     return () => {
@@ -120,19 +160,10 @@ export class ReadOfPeer implements RemoteRead {
   }
 
   #checked({ topologyHash, store, body }: Answer<ReadPiece>): ReadPiece {
-    const { planned } = this.#asked;
-    const { clusterState, decisions } = this.#state;
-    const isAsPlanned = topologyHash === planned.topologyHash && store === clusterState.member(this.#from)?.store;
-    if (isAsPlanned && decisions.hasKeptSamples(planned.epochs.get(this.#from), body.read.epoch)) return body;
-    throw new PlanStale();
-  }
-
-  /** Throws errors that the query itself caused: any node would answer with them. */
-  #stale(error: unknown): PlanStale {
-    if (error instanceof PlanStale) return error;
-    if (hasCode(error, ...replannedCodes)) return new PlanStale();
-    if (error instanceof TimbalaError && /^(?:READ|QUERY)_/.test(error.code)) throw error;
-    return new PlanStale(this.#from, errorMessage(error), { cause: error });
+    const [{ planned }, { clusterState, decisions }, member] = [this.#asked, this.#context.state, this.#from];
+    const isAsPlanned = topologyHash === planned.topologyHash && store === clusterState.member(member)?.store;
+    if (isAsPlanned && decisions.hasKeptSamples(planned.survey.heard.get(member)?.epoch, body.read.epoch)) return body;
+    throw new Setback({ reason: 'cluster_changed', member });
   }
 
   close(): void {
@@ -144,6 +175,9 @@ export class ReadOfPeer implements RemoteRead {
   #endThere(): void {
     const read = this.#read;
     this.#read = undefined;
-    if (read) this.#exchange.ask(this.#from, readEndQuestion, read, this.#timing.askDeadlineMs).catch(reportIfBug);
+    if (read)
+      this.#context.exchange
+        .ask(this.#from, readEndQuestion, read, this.#context.timing.askDeadlineMs)
+        .catch(reportIfBug);
   }
 }

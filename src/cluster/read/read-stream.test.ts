@@ -4,17 +4,20 @@ import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import type { NodeName } from '../contracts.ts';
 import { defaultClusterTiming } from '../timing.ts';
-import { ClusterReadStream, type PlannedRead, PlanStale, type ReadHost, type RemoteRead } from './read-stream.ts';
-import type { Share } from './shares.ts';
-import { Stragglers, type StragglerWatch } from './stragglers.ts';
+import { HealthTable } from './health.ts';
+import { Hedging, type StragglerWatch } from './hedging.ts';
+import { ClusterReadStream, type PlannedRead, type ReadHost, type RemoteRead } from './read-stream.ts';
+import { Setback } from './request.ts';
+import type { Split } from './splits.ts';
+import type { ReadAttempts } from './steps.ts';
 
 const segments = [{ fromMs: 0, toMs: 9, partitions: Uint8Array.of(1) }];
-const share = (from: NodeName, isShared = false): Share => ({ from, segments, isShared });
+const split = (from: NodeName, overlapsOwn = false): Split => ({ from, segments, overlapsOwn });
 const frame = (...bytes: number[]): Uint8Array => Uint8Array.from(bytes);
 
 interface Play {
   /** By attempt. */
-  readonly shares: readonly (readonly Share[])[];
+  readonly splits: readonly (readonly Split[])[];
   /** Frames of a node, or its failure. */
   frames(from: NodeName, attempt: number): readonly (Uint8Array | Error)[];
   /** Whether what was planned holds to the end. */
@@ -25,6 +28,8 @@ interface Play {
 
 class Host implements ReadHost {
   readonly clock = new SimClock(0);
+  isShortcut = false;
+  maySurveyAgain = true;
   readonly #play: Play;
   attempts = 0;
   readonly excluded: string[] = [];
@@ -37,29 +42,31 @@ class Host implements ReadHost {
     this.#play = play;
   }
 
-  async plan(excluded: ReadonlyMap<NodeName, string>): Promise<PlannedRead> {
+  async plan({ excluded }: ReadAttempts): Promise<PlannedRead> {
     const attempt = this.attempts++;
     this.excluded.push([...excluded.keys()].join());
     return {
       selection: { fromMs: 0, toMs: 9, wanted: frame(1) },
       own: segments,
-      shares: this.#play.shares[Math.min(attempt, this.#play.shares.length - 1)] ?? [],
-      dropsCounts: new Map(),
-      epochs: new Map(),
+      splits: this.#play.splits[Math.min(attempt, this.#play.splits.length - 1)] ?? [],
+      survey: { heard: new Map(), maySpare: false },
       topologyHash: '',
       warnings: this.#play.isComplete?.([...excluded.keys()]) ? [] : [`attempt ${attempt}`],
-      counters: {} as PlannedRead['counters'],
+      isOfMinority: false,
       demandUnchanged: () => {
-        if (this.#play.isKept?.(attempt) === false) throw new PlanStale();
+        if (this.#play.isKept?.(attempt) === false) throw new Setback({ reason: 'cluster_changed' });
       },
     };
   }
 
   watch(): StragglerWatch {
-    return new Stragglers(this.clock, defaultClusterTiming).watch(() => false);
+    return new Hedging(this.clock, defaultClusterTiming, new HealthTable(this.clock, defaultClusterTiming)).watch(
+      'slow-samples',
+      () => false,
+    );
   }
 
-  open(_planned: PlannedRead, { from }: Share, wanted: Uint8Array, _signal?: AbortSignal): RemoteRead {
+  open(_planned: PlannedRead, { from }: Split, wanted: Uint8Array, _signal?: AbortSignal): RemoteRead {
     this.opened.push(`${from} ${wanted.join()}`);
     const frames = [...this.#play.frames(from, this.attempts - 1)];
     return {
@@ -75,7 +82,7 @@ class Host implements ReadHost {
 
   async confirm(): Promise<void> {}
 
-  noteStale(): void {
+  noteSetback(): void {
     this.staleCount++;
   }
 }
@@ -88,14 +95,15 @@ async function drain(stream: ClusterReadStream): Promise<string[]> {
   for (;;) {
     const event = await stream.next();
     if (event.kind === 'plan') seen.push('plan');
-    else if (event.kind === 'frame') seen.push(`${event.from}${event.isShared ? '*' : ''} ${event.frame.join()}`);
-    else return [...seen, ...event.warnings];
+    else if (event.kind === 'frame') seen.push(`${event.from}${event.overlapsOwn ? '*' : ''} ${event.frame.join()}`);
+    else if (event.kind === 'declined') return [...seen, `${event.fallback.reason} of ${event.fallback.member}`];
+    else return [...seen, ...(event.kind === 'partial' ? event.warnings : [])];
   }
 }
 
-test('frames of all shares follow the plan, those of one in order, and the end says what is missing', async () => {
+test('frames of all splits follow the plan, those of one in order, and the end says what is missing', async () => {
   const host = new Host({
-    shares: [[share('a'), share('b'), share('a', true)]],
+    splits: [[split('a'), split('b'), split('a', true)]],
     frames: (from) => (from === 'a' ? [frame(1), frame(), frame(2)] : []),
   });
   const seen = await drain(new ClusterReadStream(host, 1000));
@@ -109,7 +117,7 @@ test('frames of all shares follow the plan, those of one in order, and the end s
 });
 
 test('whoever draws slowly is not sent more than one frame ahead', async () => {
-  const host = new Host({ shares: [[share('a')]], frames: () => [frame(1), frame(2), frame(3)] });
+  const host = new Host({ splits: [[split('a')]], frames: () => [frame(1), frame(2), frame(3)] });
   const stream = new ClusterReadStream(host, 1000);
   await stream.next();
   for (const expected of [1, 2, 3]) {
@@ -119,34 +127,35 @@ test('whoever draws slowly is not sent more than one frame ahead', async () => {
   }
 });
 
-test('a shared part is asked for when the reader has said what it has, others at once', async () => {
-  const host = new Host({ shares: [[share('a'), share('b', true), share('c', true)]], frames: () => [] });
+test('an overlapping split is asked for when the reader has said what it has, others at once', async () => {
+  const host = new Host({ splits: [[split('a'), split('b', true), split('c', true)]], frames: () => [] });
   const stream = new ClusterReadStream(host, 1000);
   await stream.next();
   await settle();
   assert.deepEqual(host.opened, ['a 1']);
   const end = await stream.next(new Map([['b', frame(7)]]));
-  assert.equal(end.kind, 'end');
+  assert.equal(end.kind, 'partial');
   assert.deepEqual(host.opened, ['a 1', 'b 7', 'c 1']);
 });
 
 test('what a reader says of an earlier plan is not taken for a later one', async () => {
   const host = new Host({
-    shares: [[share('a'), share('b', true)], [share('b', true)]],
-    frames: (from) => (from === 'a' ? [new PlanStale('a', 'broken')] : []),
+    splits: [[split('a'), split('b', true)], [split('b', true)]],
+    frames: (from) => (from === 'a' ? [new Setback({ reason: 'member_failed', member: 'a', detail: 'broken' })] : []),
   });
   const stream = new ClusterReadStream(host, 1000);
   assert.equal((await stream.next()).kind, 'plan');
-  await settle(); // the plan is given up while the reader reads its own share
+  await settle(); // the plan is given up while the reader reads its own split
   assert.equal((await stream.next(new Map([['b', frame(7)]]))).kind, 'plan');
-  assert.equal((await stream.next(new Map([['b', frame(8)]]))).kind, 'end');
+  assert.equal((await stream.next(new Map([['b', frame(8)]]))).kind, 'partial');
   assert.deepEqual(host.opened, ['a 1', 'b 8']);
 });
 
 test('a node that fails is done without, and what it gave is forgotten with a new plan', async () => {
   const host = new Host({
-    shares: [[share('a'), share('b')], [share('b')]],
-    frames: (from, attempt) => (from === 'a' ? [new PlanStale('a', 'broken')] : [frame(attempt)]),
+    splits: [[split('a'), split('b')], [split('b')]],
+    frames: (from, attempt) =>
+      from === 'a' ? [new Setback({ reason: 'member_failed', member: 'a', detail: 'broken' })] : [frame(attempt)],
     isComplete: (excluded) => excluded.length < 2,
   });
   const seen = await drain(new ClusterReadStream(host, 1000));
@@ -155,10 +164,12 @@ test('a node that fails is done without, and what it gave is forgotten with a ne
 });
 
 test('before an answer does without more than it may, those that failed are asked once more', async () => {
-  const shares = [share('a'), share('b'), share('c')];
-  const broken = (from: NodeName): Error[] => [new PlanStale(from, 'the connection has ended')];
+  const splits = [split('a'), split('b'), split('c')];
+  const broken = (from: NodeName): Error[] => [
+    new Setback({ reason: 'member_failed', member: from, detail: 'the connection has ended' }),
+  ];
   const passing = new Host({
-    shares: [shares, shares.slice(1), [], shares],
+    splits: [splits, splits.slice(1), [], splits],
     frames: (from, attempt) => (from === 'c' || attempt > 2 ? [frame(attempt)] : broken(from)),
     isComplete: (excluded) => excluded.length < 2,
   });
@@ -167,23 +178,23 @@ test('before an answer does without more than it may, those that failed are aske
   assert.deepEqual(passing.excluded, ['', 'a', 'a,b', '']);
 
   const lasting = new Host({
-    shares: [shares, shares.slice(1), [], shares, shares.slice(1), [share('c')]],
+    splits: [splits, splits.slice(1), [], splits, splits.slice(1), [split('c')]],
     frames: (from) => (from === 'c' ? [frame(9)] : broken(from)),
     isComplete: (excluded) => excluded.length < 2,
   });
   assert.deepEqual((await drain(new ClusterReadStream(lasting, 1000))).slice(-3), ['plan', 'c 9', 'attempt 5']);
 });
 
-test('the end vouches for the own share too: where it may have changed all is read again', async () => {
-  const host = new Host({ shares: [[]], frames: () => [], isKept: (attempt) => attempt === 2 });
+test('the end vouches for the own segments too: where it may have changed all is read again', async () => {
+  const host = new Host({ splits: [[]], frames: () => [], isKept: (attempt) => attempt === 2 });
   assert.deepEqual(await drain(new ClusterReadStream(host, 1000)), ['plan', 'plan', 'plan', 'attempt 2']);
 });
 
 test('a cluster that never settles, a deadline and a reader that leaves end a read', async () => {
-  const never = new Host({ shares: [[]], frames: () => [], isKept: () => false });
+  const never = new Host({ splits: [[]], frames: () => [], isKept: () => false });
   await assert.rejects(drain(new ClusterReadStream(never, 1000)), { code: 'READ_UNSETTLED' });
 
-  const stuck = new Host({ shares: [[share('a')]], frames: () => [frame(1), frame(2)] });
+  const stuck = new Host({ splits: [[split('a')]], frames: () => [frame(1), frame(2)] });
   const late = new ClusterReadStream(stuck, 1000);
   await late.next();
   stuck.clock.advance(1001);
@@ -191,7 +202,7 @@ test('a cluster that never settles, a deadline and a reader that leaves end a re
   await settle();
   assert.equal(stuck.closedCount, 1);
 
-  const left = new Host({ shares: [[share('a')]], frames: () => [frame(1)] });
+  const left = new Host({ splits: [[split('a')]], frames: () => [frame(1)] });
   const stream = new ClusterReadStream(left, 1000);
   await stream.next();
   stream.cancel();
@@ -201,11 +212,11 @@ test('a cluster that never settles, a deadline and a reader that leaves end a re
 });
 
 test('a read that was given up is no stale plan', async () => {
-  const host = new Host({ shares: [[share('a')]], frames: () => [] });
-  host.open = (_planned, _share, _wanted, signal?: AbortSignal): RemoteRead => ({
+  const host = new Host({ splits: [[split('a')]], frames: () => [] });
+  host.open = (_planned, _split, _wanted, signal?: AbortSignal): RemoteRead => ({
     next: () =>
       new Promise((_resolve, reject) => {
-        signal?.addEventListener('abort', () => reject(new PlanStale()));
+        signal?.addEventListener('abort', () => reject(new Setback({ reason: 'cluster_changed' })));
       }),
     close: () => undefined,
   });
@@ -215,4 +226,28 @@ test('a read that was given up is no stale plan', async () => {
   stream.cancel();
   await settle();
   assert.deepEqual([host.attempts, host.staleCount], [1, 0]);
+});
+
+test('the frames of a shortcut come in the order of the splits, and a source sends no more until it is its turn', async () => {
+  const host = new Host({ splits: [[split('a'), split('b')]], frames: () => [frame(), frame(1)] });
+  const [open, ofA] = [host.open.bind(host), Promise.withResolvers<void>()];
+  host.isShortcut = true;
+  host.open = (...given) => {
+    const source = open(...given);
+    return given[1].from === 'a' ? { ...source, next: () => ofA.promise.then(() => source.next()) } : source;
+  };
+  const seen = drain(new ClusterReadStream(host, 1000));
+  await settle();
+  assert.deepEqual(host.given, ['b ']);
+  ofA.resolve();
+  assert.deepEqual(await seen, ['plan', 'a 1', 'b 1', 'attempt 0']);
+});
+
+test('a later round of an agreement is declined at its first setback, and names the member', async () => {
+  const host = new Host({
+    splits: [[split('a')]],
+    frames: (member) => [new Setback({ reason: 'member_failed', member })],
+  });
+  [host.isShortcut, host.maySurveyAgain] = [true, false];
+  assert.deepEqual(await drain(new ClusterReadStream(host, 1000)), ['plan', 'member_failed of a']);
 });

@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import { mib, TimbalaError } from '../../base/index.ts';
 import { defaultClusterTiming } from '../timing.ts';
-import type { OwnShare, ReadPiece } from './serve.ts';
+import type { ServedStore, ReadPiece } from './serve.ts';
 import { detachedReadServer } from '../../../test/fixtures/cluster/read-server.ts';
 
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-function serverOf(frames: OwnShare['read']) {
+function serverOf(frames: ServedStore['read']) {
   const clock = new SimClock(0);
   const dropped: number[] = [];
   const { answers, counters } = detachedReadServer(clock, frames, () => {
@@ -152,4 +152,14 @@ test('a large frame is freed when it can no longer be requested, and not before'
   assert.equal(last.frame.length, mib);
   await clock.advance(1);
   assert.deepEqual([second.frame.length, last.frame.length], [0, 0]);
+});
+
+test('a very large first frame is sent only when it is asked for', async () => {
+  const { open, more } = serverOf(async function* () {
+    yield new Uint8Array(5 * mib);
+  });
+  const first = await open();
+  assert.equal(shown(first), '');
+  const { frame, isLast } = await more(first, 1);
+  assert.deepEqual([frame.length, isLast], [5 * mib, true]);
 });

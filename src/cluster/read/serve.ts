@@ -1,14 +1,16 @@
 // Answers reads of other nodes: the first frame with the question, further ones on request. The number of reads in progress is
 // limited. Each prepares at most two frames, and is forgotten if no more are requested. If all places are taken, a read waits:
-// a refusal would make the asking node leave this one out.
+// a refusal would make the asking node leave this one out. A very large first frame also waits for a request, so that a coordinator need
+// not hold the fragments of all members at once.
 import type { ReadSegment } from '../../model/index.ts';
-import { discard, isLarge, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
+import { discard, isLarge, mib, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
 import type { Timer } from '../../ports/index.ts';
 import type { NodeName, PeerWork, ReadSelection } from '../contracts.ts';
-import { defineQuestion, type Exchange, type Question } from '../exchange.ts';
+import { type Asked, defineQuestion, type Exchange, type Question } from '../exchange.ts';
 import {
   type AssumedMarks,
   earlyReadRequest,
+  namedReadRequest,
   nothing,
   openRead,
   readMore,
@@ -19,6 +21,7 @@ import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
 import { partitionsIn } from './bitmaps.ts';
 import type { ReadCounters } from './counters.ts';
+import { ReceivedBitmaps } from './named-bitmaps.ts';
 
 type ReadBody = ReadSelection & { readonly dropsCount: number; readonly segments: readonly ReadSegment[] };
 /** Identifies a read in progress. Every process numbers its reads from the beginning. */
@@ -46,6 +49,8 @@ export const earlyReadQuestion: Question<{ readonly assumed: AssumedMarks; reado
   request: earlyReadRequest,
 };
 
+export const namedReadQuestion = defineQuestion('read', 'read-named', namedReadRequest, readReply);
+
 export const readMoreQuestion = defineQuestion<ReadMore, ReadPiece>('read', 'read-more', readMore, readReply);
 
 /** Nobody will ask for more. */
@@ -53,10 +58,13 @@ export const readEndQuestion = defineQuestion<OpenReadId, object>('read', 'read-
 
 const readsMax = 64;
 const waitingMax = 1000;
+/** Frames of samples are smaller. */
+const unaskedBytesMax = 4 * mib;
 const noFrame = new Uint8Array(0);
 
 /** What is served. */
-export interface OwnShare {
+export interface ServedStore {
+  readonly partitionsCount: number;
   /** Whether the node's marks are as a plan assumes. */
   hasMarks(assumed: AssumedMarks): boolean;
   read(selection: ReadSelection, segments: readonly ReadSegment[], signal: AbortSignal): AsyncIterable<Uint8Array>;
@@ -79,34 +87,43 @@ export class ReadServer {
   readonly #state: NodeState;
   readonly #timing: ClusterTiming;
   readonly #counters: ReadCounters;
-  readonly #own: OwnShare;
+  readonly #own: ServedStore;
   readonly #reads = new Map<number, OpenRead>();
   readonly #waiting = new Set<() => void>();
   #placesTaken = 0;
   #nextId = 1;
 
-  constructor(state: NodeState, exchange: Exchange, timing: ClusterTiming, counters: ReadCounters, own: OwnShare) {
+  constructor(state: NodeState, exchange: Exchange, timing: ClusterTiming, counters: ReadCounters, own: ServedStore) {
     this.#state = state;
     this.#timing = timing;
     this.#counters = counters;
     this.#own = own;
-    exchange.answer(readQuestion, async ({ from, body, work, span }) => ({
-      body: await this.#open(from, body, work, span),
-    }));
-    exchange.answer(earlyReadQuestion, async ({ from, body: { assumed, read }, work, span }) => {
-      // With an outdated count of drops, this read and all after it would have to look at each of their partitions.
-      if (read.dropsCount === state.dropsCount && own.hasMarks(assumed))
-        return { body: await this.#open(from, read, work, span) };
-      throw new TimbalaError(
-        'PEER_MARKS_CHANGED',
-        'the repair backlog has changed since the query was planned; try again',
-      );
+    const bitmaps = new ReceivedBitmaps(own.partitionsCount);
+    exchange.answer(readQuestion, (asked) => this.#answer(asked, asked.body, undefined));
+    exchange.answer(earlyReadQuestion, (asked) => this.#answer(asked, asked.body.read, asked.body.assumed));
+    exchange.answer(namedReadQuestion, async (asked) => {
+      const segments = asked.body.segments.map((each) => ({ ...each, partitions: bitmaps.resolve(each.partitions) }));
+      return this.#answer(asked, { ...asked.body, segments }, asked.body.assumed);
     });
     exchange.answer(readMoreQuestion, async ({ from, body }) => ({ body: await this.#more(from, body) }));
     exchange.answer(readEndQuestion, async ({ from, body }) => {
       if (this.#find(from, body)) this.#close(body.readId);
       return { body: {} };
     });
+  }
+
+  async #answer(
+    { from, work, span }: Asked<unknown>,
+    read: ReadBody,
+    assumed: AssumedMarks | undefined,
+  ): Promise<{ body: ReadPiece }> {
+    // With an outdated count of drops, this read and all after it would have to look at each of their partitions.
+    if (assumed && (read.dropsCount !== this.#state.dropsCount || !this.#own.hasMarks(assumed)))
+      throw new TimbalaError(
+        'PEER_MARKS_CHANGED',
+        'the repair backlog has changed since the query was planned; try again',
+      );
+    return { body: await this.#open(from, read, work, span) };
   }
 
   async #open(
@@ -208,12 +225,15 @@ export class ReadServer {
   async #give(readId: number, read: Omit<OpenRead, 'given'>): Promise<ReadPiece> {
     const { ahead, frames } = read;
     read.idle?.cancel();
-    const current = await ahead.shift();
-    ahead.push(nextOf(frames));
+    const made = ahead.shift() as Promise<IteratorResult<Uint8Array>>;
+    const current = await made;
+    const isHeldBack = read.number === 0 && !current.done && current.value.length > unaskedBytesMax;
+    if (isHeldBack) ahead.unshift(made);
+    else ahead.push(nextOf(frames));
     const isLast = (await ahead[0])?.done === true;
     if (isLast) this.#forget(readId);
     else read.idle = this.#state.clock.setTimer(this.#timing.readDeadlineMs, () => this.#close(readId));
-    const frame = current?.done === false ? current.value : noFrame;
+    const frame = current.done || isHeldBack ? noFrame : current.value;
     return { read: { epoch: this.#state.epoch, readId }, frame, isLast };
   }
 

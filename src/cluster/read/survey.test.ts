@@ -7,6 +7,7 @@ import { decisions } from '../decisions.ts';
 import type { Exchange } from '../exchange.ts';
 import type { NodeState } from '../node-state.ts';
 import { defaultClusterTiming } from '../timing.ts';
+import { HealthTable } from './health.ts';
 import { MarksExchange } from './marks-exchange.ts';
 import { Surveyor } from './survey.ts';
 
@@ -43,7 +44,7 @@ function surveyorOf(silent: ReadonlySet<string>, afterwards: (asked: readonly st
     },
   };
   const marks = new MarksExchange(state, exchange as unknown as Exchange, () => new Map());
-  const surveyor = new Surveyor(state, marks, timing);
+  const surveyor = new Surveyor(state, marks, timing, new HealthTable(clock, timing));
   return {
     clock,
     /** The members that it asked, and whether something may be missing. */

@@ -5,34 +5,43 @@
 // While nothing changes, a read *recalls* the marks instead of asking first. Such a survey is only an assumption, until each member
 // has confirmed that its marks have been the same ever since it told them. They were then so when the read began, before any data
 // was read.
-import { errorMessage, reportIfBug, type Span, TimbalaError } from '../../base/index.ts';
+import { errorMessage, reportIfBug, type Span } from '../../base/index.ts';
+import type { Fallback } from '../../model/index.ts';
 import type { NodeName, StoreId } from '../contracts.ts';
 import type { AssumedMarks } from '../messages.ts';
 import type { Member } from '../cluster-state/index.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
 import type { HeardNode, MarksExchange } from './marks-exchange.ts';
-import { Stragglers } from './stragglers.ts';
+import type { HealthTable } from './health.ts';
+import { Hedging } from './hedging.ts';
+
+/** In a warning, the reason for a member that was hedged. */
+export const slowText = 'it is slow';
 
 export interface Survey {
   readonly heard: ReadonlyMap<NodeName, HeardNode>;
   /** What may be missing; empty if no more is left out than allowed. */
   readonly warnings: readonly string[];
-  /** Nothing is left out, so one node with a mark may be skipped. */
+  /** Nothing is left out, so a plan may *spare* one node with a mark in each cell, and not read it. */
   readonly maySpare: boolean;
-  /** A member is left out because it is slow. */
-  readonly hasSkipped?: boolean;
+  /** As in HealthTable, at the time of the survey. All plans that rest on it must choose the same aggregators. */
+  readonly avoided: ReadonlySet<NodeName>;
+  /** The members that were not heard, and why. */
+  readonly leftOut?: readonly Fallback[];
+  /** The one of them that was only slow. */
+  readonly hedged?: NodeName | undefined;
+  /** Of a pinned survey. It differs between the surveys of one pin. */
+  readonly number?: number;
   /** Of a recalled survey: what each other member has to confirm. */
-  readonly assumed?: ReadonlyMap<NodeName, AssumedMarks>;
+  readonly assumed?: ReadonlyMap<NodeName, AssumedMarks> | undefined;
 }
 
-/** Why a member counts as unheard, by its name. */
-export type Excluded = ReadonlyMap<NodeName, string>;
-
 export interface SurveyOptions {
-  readonly excluded?: Excluded;
-  /** Whether the read could do without this member, if it is the only one. By default, the survey waits for slow members. */
-  readonly maySkip?: (name: NodeName) => boolean;
+  /** These are not asked, and count as unheard for these reasons. */
+  readonly excluded?: ReadonlyMap<NodeName, string>;
+  /** By default, the survey waits for slow members. */
+  readonly mayHedge?: boolean;
   readonly span?: Span | undefined;
 }
 
@@ -40,19 +49,27 @@ export class Surveyor {
   readonly #state: NodeState;
   readonly #marks: MarksExchange;
   readonly #timing: ClusterTiming;
-  readonly #stragglers: Stragglers;
-  readonly #doubtedUntilMs = new Map<NodeName, number>();
+  readonly #health: HealthTable;
+  readonly #hedging: Hedging;
   /** Since when all members have answered with marks that were known. Infinite if the last answers were not so. */
   #steadySinceMs = Number.POSITIVE_INFINITY;
 
-  constructor(state: NodeState, marks: MarksExchange, timing: ClusterTiming) {
+  constructor(state: NodeState, marks: MarksExchange, timing: ClusterTiming, health: HealthTable) {
     this.#state = state;
     this.#marks = marks;
     this.#timing = timing;
-    this.#stragglers = new Stragglers(state.clock, timing);
+    this.#health = health;
+    this.#hedging = new Hedging(state.clock, timing, health);
   }
 
-  /** The marks as members told them last; undefined if they are unlikely to be confirmed. */
+  /** Whether all other stores together surely have, and can read, every acknowledged sample of this member. */
+  mayLeaveOut(name: NodeName): boolean {
+    const { clusterState, decisions, name: self } = this.#state;
+    const areOthersWhole = decisions.countedLostStores(clusterState).length === 0 && !this.#health.avoided.has(self);
+    return areOthersWhole && clusterState.members.some((member) => member.name === name && member.alone === 0);
+  }
+
+  /** The marks as members told them last. Undefined unless surveys have found them unchanged for a second, with no setback since. */
   recall(fromMs: number, toMs: number): Survey | undefined {
     const { clusterState, decisions, clock, name: self } = this.#state;
     if (clock.monotonicMs() - this.#steadySinceMs < this.#timing.steadyMarksMs) return undefined;
@@ -66,17 +83,19 @@ export class Surveyor {
       heard.set(name, recalled.heard);
       assumed.set(name, recalled.assumed);
     }
-    return { heard: ordered(heard), warnings: [], maySpare: true, assumed };
+    return { heard: ordered(heard), warnings: [], maySpare: true, avoided: this.#health.avoided, assumed };
   }
 
   /** For a read that need not be complete: this node if it is among the `owners`, or else one that has answered lately. */
-  recallOne(owners: readonly NodeName[], suspects: ReadonlySet<NodeName>): Survey | undefined {
+  recallOne(owners: readonly NodeName[]): Survey | undefined {
     const { name: self } = this.#state;
-    const name = owners.includes(self) ? self : owners.find((owner) => !suspects.has(owner) && !this.#isDoubted(owner));
+    const { avoided } = this.#health;
+    const isWell = (owner: NodeName): boolean => !avoided.has(owner) && !this.#health.shows(owner, 'silent');
+    const name = owners.includes(self) ? self : owners.find(isWell);
     if (name === undefined) return undefined;
     // The plan heeds no marks, so their range does not matter.
     const heard = name === self ? this.#marks.own(0, 0) : this.#marks.recall(name, 0, 0)?.heard;
-    return heard && { heard: new Map([[name, heard]]), warnings: [], maySpare: true };
+    return heard && { heard: new Map([[name, heard]]), warnings: [], maySpare: true, avoided };
   }
 
   /** Something has changed or failed: nothing is recalled until surveys find the marks steady again. */
@@ -88,16 +107,16 @@ export class Surveyor {
    * Asks every member except the excluded ones. The cluster state may change meanwhile: compare the topology before and after.
    */
   async survey(fromMs: number, toMs: number, options: SurveyOptions = {}): Promise<Survey> {
-    const { excluded = new Map<NodeName, string>(), maySkip = () => false, span } = options;
+    const { excluded = new Map<NodeName, string>(), mayHedge = false, span } = options;
     const { clusterState, decisions } = this.#state;
     const { changesCount } = this.#marks;
     const heard = new Map<NodeName, HeardNode>();
     const unheard = new Map<NodeName, string>();
     const ask = async (member: Member, deadlineMs: number): Promise<void> => {
       const { name } = member;
+      const failure = excluded.get(name);
+      if (failure !== undefined) return void unheard.set(name, failure);
       try {
-        const failure = excluded.get(name);
-        if (failure !== undefined) throw new TimbalaError('PEER_FAILED', failure);
         heard.set(name, await this.#hear(member, fromMs, toMs, deadlineMs, span));
         unheard.delete(name);
       } catch (error) {
@@ -111,8 +130,10 @@ export class Surveyor {
       decisions.mayLeaveOut(unheard.size + lostStores.length) &&
       clusterState.members.every(({ name, alone }) => alone === 0 || heard.has(name));
 
-    const skipped = await this.#askAll(ask, (name) => excluded.size + unheard.size === 0 && maySkip(name));
-    if (skipped !== undefined) unheard.set(skipped, 'it is slow');
+    const mayLeaveOut = (name: NodeName): boolean =>
+      mayHedge && excluded.size + unheard.size === 0 && this.mayLeaveOut(name);
+    const straggler = await this.#askAll(ask, mayLeaveOut);
+    if (straggler !== undefined) unheard.set(straggler, slowText);
     if (!isComplete()) {
       // A member that is only slow should not make an answer incomplete.
       const again = clusterState.members.filter(({ name }) => unheard.has(name) && !excluded.has(name));
@@ -123,26 +144,35 @@ export class Surveyor {
       : [...this.#missing(clusterState.members, unheard), ...lostStores.map(lostStoreText)];
     if (unheard.size > 0 || this.#marks.changesCount !== changesCount) this.unsettle();
     else this.#steadySinceMs = Math.min(this.#steadySinceMs, this.#state.clock.monotonicMs());
-    const hasSkipped = skipped !== undefined && !heard.has(skipped);
-    return { heard: ordered(heard), warnings, hasSkipped, maySpare: unheard.size + lostStores.length === 0 };
+    const hedged = straggler !== undefined && !heard.has(straggler) ? straggler : undefined;
+    const maySpare = unheard.size + lostStores.length === 0;
+    const leftOut = Array.from(unheard, ([member, detail]): Fallback => ({
+      reason: detail === slowText ? 'member_slow' : 'member_failed',
+      member,
+      detail,
+    }));
+    return { heard: ordered(heard), warnings, leftOut, hedged, maySpare, avoided: this.#health.avoided };
   }
 
   /** Resolves when all members have answered or failed, or else with the straggler that was not waited for. */
   async #askAll(
     ask: (member: Member, deadlineMs: number) => Promise<void>,
-    maySkip: (name: NodeName) => boolean,
+    mayLeaveOut: (name: NodeName) => boolean,
   ): Promise<NodeName | undefined> {
     const { askDeadlineMs, briefAskDeadlineMs } = this.#timing;
-    const { current } = this.#stragglers;
-    const skipped = current !== undefined && maySkip(current) ? current : undefined;
-    const watch = this.#stragglers.watch((name) => skipped === undefined && maySkip(name));
+    const [current] = this.#health.membersWith('slow-marks');
+    const straggler = current !== undefined && mayLeaveOut(current) ? current : undefined;
+    const watch = this.#hedging.watch('slow-marks', (name) => straggler === undefined && mayLeaveOut(name));
     const answers = this.#state.clusterState.members
-      .filter(({ name }) => name !== skipped)
+      .filter(({ name }) => name !== straggler)
       .map((member) =>
-        watch.awaiting(ask(member, this.#isDoubted(member.name) ? briefAskDeadlineMs : askDeadlineMs), member.name),
+        watch.awaiting(
+          ask(member, this.#health.shows(member.name, 'silent') ? briefAskDeadlineMs : askDeadlineMs),
+          member.name,
+        ),
       );
     try {
-      return await Promise.race([Promise.all(answers).then(() => skipped), watch.straggler]);
+      return await Promise.race([Promise.all(answers).then(() => straggler), watch.straggler]);
     } finally {
       watch.end();
     }
@@ -160,20 +190,15 @@ export class Surveyor {
     });
   }
 
-  /** Whether it did not respond recently. A query that can leave it out does not wait long for it. */
-  #isDoubted(name: NodeName): boolean {
-    return (this.#doubtedUntilMs.get(name) ?? Number.NEGATIVE_INFINITY) > this.#state.clock.monotonicMs();
-  }
-
   async #hear(member: Member, fromMs: number, toMs: number, deadlineMs: number, span?: Span): Promise<HeardNode> {
     const { name } = member;
     if (name === this.#state.name) return this.#marks.own(fromMs, toMs);
     try {
       const heard = await this.#marks.hear(member, fromMs, toMs, deadlineMs, span);
-      this.#doubtedUntilMs.delete(name);
+      this.#health.clear(name, 'silent');
       return heard;
     } catch (error) {
-      this.#doubtedUntilMs.set(name, this.#state.clock.monotonicMs() + this.#timing.doubtMs);
+      this.#health.note(name, 'silent');
       throw error;
     }
   }

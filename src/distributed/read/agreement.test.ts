@@ -11,15 +11,19 @@ const all = Array.from({ length: 256 }, (_, partition) => partition);
 /** The steps are the minutes 5 to 64. They read 64 minutes, so a slice has four. */
 const hour = { startMs: 5 * minuteMs, stepMs: minuteMs, stepsCount: 60, beforeMs: 5 * minuteMs - 1, afterMs: 0 };
 
-type Lacks = (partition: number, minute: number, round: AskedDigests['round']) => boolean;
+type Lacks = (partition: number, minute: number, isFirstRound: boolean) => boolean;
 
-function told({ fromMs, toMs, sliceMs, round, partitions = bitmapOf(all) }: AskedDigests, lacks: Lacks): ToldDigests {
+function told(
+  { fromMs, toMs, sliceMs, isFirstRound, partitions = bitmapOf(all) }: AskedDigests,
+  lacks: Lacks,
+): ToldDigests {
   const segments = [{ fromMs, toMs, partitions }];
   const slices = [...slicesOf(segments, sliceMs)];
   for (const slice of slices)
     for (let minute = Math.ceil(slice.fromMs / minuteMs); minute * minuteMs <= slice.toMs; minute++)
       for (const partition of all)
-        if (holdsPartition(partitions, partition) && !lacks(partition, minute, round)) slice.add(partition, minute, -1);
+        if (holdsPartition(partitions, partition) && !lacks(partition, minute, isFirstRound))
+          slice.add(partition, minute, -1);
   return { segments, frame: encodeSlices(slices) };
 }
 
@@ -28,11 +32,16 @@ async function runsOf(lacks: Lacks): Promise<(number | string)[]> {
   let comparisonsCount = 0;
   const agreement = await agree(hour, async (asked) => {
     comparisonsCount++;
-    return [told(asked, () => false), told(asked, lacks)];
+    return { kind: 'done', value: [told(asked, () => false), told(asked, lacks)] };
   });
+  assert.ok(agreement.kind === 'done');
   const runs: string[] = [];
   for (let minute = 5; minute <= 64;) {
-    const { toMs, disputed } = agreement.firstRun({ ...hour, startMs: minute * minuteMs, stepsCount: 65 - minute });
+    const { toMs, disputed } = agreement.value.firstRun({
+      ...hour,
+      startMs: minute * minuteMs,
+      stepsCount: 65 - minute,
+    });
     runs.push(`${minute}-${toMs / minuteMs}: ${disputed.length}`);
     minute = toMs / minuteMs + 1;
   }
@@ -42,7 +51,7 @@ async function runsOf(lacks: Lacks): Promise<(number | string)[]> {
 const cases: Readonly<Record<string, [Lacks, (number | string)[]]>> = {
   'equal copies need one comparison': [() => false, [1, '5-64: 0']],
   'a write that was on its way costs no samples': [
-    (_, minute, round) => minute === 64 && round === 'compare',
+    (_, minute, isFirstRound) => minute === 64 && isFirstRound,
     [2, '5-64: 0'],
   ],
   'a node that lags affects only the last steps': [(_, minute) => minute === 64, [2, '5-60: 0', '61-64: 256']],

@@ -1,6 +1,7 @@
 // Finds where the aggregator of a partition may lack selected samples, and which steps of an aggregation that affects (docs/cluster.md).
 // All else is *agreed*: there, the aggregator has every sample that was acknowledged before the comparison began.
 import { addPartition, partitionsBytes } from '../../base/index.ts';
+import type { Tried } from '../../model/index.ts';
 import type { StepReach } from '../../promql/index.ts';
 import { type SliceComparison, compareSlices, type Dispute, type ToldDigests } from './slice-digests.ts';
 
@@ -14,7 +15,7 @@ export interface ClosedRange {
 }
 
 export interface AskedDigests extends ClosedRange {
-  readonly round: 'compare' | 'compare again';
+  readonly isFirstRound: boolean;
   readonly sliceMs: number;
   /** Undefined: all. */
   readonly partitions?: Uint8Array;
@@ -43,22 +44,29 @@ export function bitmapOf(partitions: Iterable<number>): Uint8Array {
  */
 export async function agree(
   reach: StepReach,
-  ask: (asked: AskedDigests) => Promise<ToldDigests[]>,
-): Promise<Agreement> {
-  const compare = async (asked: Omit<AskedDigests, 'sliceMs'>, slicesCount: number): Promise<SliceComparison> => {
+  ask: (asked: AskedDigests) => Promise<Tried<ToldDigests[]>>,
+): Promise<Tried<Agreement>> {
+  const compare = async (
+    asked: Omit<AskedDigests, 'sliceMs'>,
+    slicesCount: number,
+  ): Promise<Tried<SliceComparison>> => {
     const sliceMs = Math.ceil((asked.toMs - asked.fromMs + 1) / slicesCount);
-    return compareSlices(await ask({ ...asked, sliceMs }), sliceMs);
+    const told = await ask({ ...asked, sliceMs });
+    return told.kind === 'done' ? { kind: 'done', value: compareSlices(told.value, sliceMs) } : told;
   };
   const range = rangeOfSteps(reach);
-  const first = await compare({ ...range, round: 'compare' }, 1);
-  if (first.disputes.length === 0) return new Agreement(range, first);
+  const first = await compare({ ...range, isFirstRound: true }, 1);
+  if (first.kind === 'declined') return first;
+  const { disputes, filledCount } = first.value;
+  if (disputes.length === 0) return { kind: 'done', value: new Agreement(range, first.value) };
   const differing = {
-    fromMs: Math.min(...first.disputes.map(({ fromMs }) => fromMs)),
-    toMs: Math.max(...first.disputes.map(({ toMs }) => toMs)),
-    partitions: bitmapOf(partitionsOf(first.disputes)),
+    fromMs: Math.min(...disputes.map(({ fromMs }) => fromMs)),
+    toMs: Math.max(...disputes.map(({ toMs }) => toMs)),
+    partitions: bitmapOf(partitionsOf(disputes)),
   };
-  const { disputes } = await compare({ ...differing, round: 'compare again' }, Math.min(slicesMax, reach.stepsCount));
-  return new Agreement(range, { disputes, filledCount: first.filledCount });
+  const second = await compare({ ...differing, isFirstRound: false }, Math.min(slicesMax, reach.stepsCount));
+  if (second.kind === 'declined') return second;
+  return { kind: 'done', value: new Agreement(range, { disputes: second.value.disputes, filledCount }) };
 }
 
 export class Agreement {

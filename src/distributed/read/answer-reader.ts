@@ -1,4 +1,4 @@
-// Reads a node's share of a cluster query: the samples of the partitions and times that the plan assigns to it. The
+// Reads a node's split of a cluster query: the samples of the partitions and times that the plan assigns to it. The
 // answer is a sequence of frames of limited size, from one fixed state of the storage. Each frame is made when it is
 // requested.
 import { TimbalaError } from '../../base/index.ts';
@@ -7,6 +7,7 @@ import { encodeLabels, type ReadSegment } from '../../model/index.ts';
 import type { StoredShare } from '../../promql/index.ts';
 import type { ReadControl, Reader } from '../../storage/index.ts';
 import { readCancelled } from '../store/replica-store.ts';
+import { compressFrame, wrappedIn } from './compressed-frames.ts';
 import { answerDigests } from './digest-answer.ts';
 import { answerSamples } from './sample-answer.ts';
 import { SegmentRanges } from './segment-ranges.ts';
@@ -23,11 +24,11 @@ export interface AnswerMemory {
 
 const unlimited = (): AnswerMemory => ({ addBytes: () => {}, release: () => {} });
 
-/** Evaluates a fragment over a share (evaluateFragment of promql). Yields one frame. */
+/** Evaluates a fragment over a split (evaluateFragment of promql). Yields one frame. */
 export type FragmentEvaluator = (
   encoded: Uint8Array,
   range: { readonly fromMs: number; readonly toMs: number },
-  share: StoredShare,
+  split: StoredShare,
   control: ReadControl,
   timeMsMax: number,
 ) => Promise<Uint8Array<ArrayBuffer>>;
@@ -55,6 +56,18 @@ export class AnswerReader {
     fragmentMsMax = Infinity,
     isCancelled?: () => boolean,
   ): AsyncGenerator<Uint8Array<ArrayBuffer>, void, undefined> {
+    const inner = wrappedIn(selection.wanted);
+    if (inner) {
+      for await (const frame of this.read(
+        { ...selection, wanted: inner },
+        segments,
+        signal,
+        fragmentMsMax,
+        isCancelled,
+      ))
+        yield compressFrame(frame);
+      return;
+    }
     const wanted = decodeWanted(selection.wanted);
     const mayLack = wanted.kind === 'samples' && wanted.requests.some((request) => request.mayLack);
     const session = mayLack ? this.#reader.openQuerySession() : this.#reader.openSession();
@@ -70,7 +83,7 @@ export class AnswerReader {
       else if (wanted.kind === 'digests')
         yield await answerDigests(this.#reader, session, wanted.request, segments, control);
       else if (wanted.kind === 'labels') yield* writeTextFrames(await textsOf(shown, wanted.request, control));
-      else yield await sharing(this.#evaluate(wanted.encoded, selection, shown, control, fragmentMsMax));
+      else yield await declinable(this.#evaluate(wanted.encoded, selection, shown, control, fragmentMsMax));
     } finally {
       session.close();
       release();
@@ -91,7 +104,7 @@ async function textsOf(shown: SegmentSession, request: WantedLabels, control: Re
 }
 
 /** If the cause is not the storage, the query can't be evaluated in fragments. The other node then requests samples. */
-async function sharing<T>(evaluated: Promise<T>): Promise<T> {
+async function declinable<T>(evaluated: Promise<T>): Promise<T> {
   try {
     return await evaluated;
   } catch (error) {

@@ -129,7 +129,7 @@ export class AnswerUnion {
     const heads = told.filter((list) => list.length > 0).map((list) => new Head(list));
     if (heads.length === 0) return own;
     if (told.some((list) => list.some(({ rollups }) => rollups))) sparing?.onSpared();
-    const shared = new Shared(this.#keys, sparing);
+    const tools = new UnionTools(this.#keys, sparing);
     const united: SelectedSeries[] = [];
     const tick = throttled(check);
     let ownPlace = 0;
@@ -139,12 +139,12 @@ export class AnswerUnion {
       const least = leastOf(ownSeries?.labels, heads);
       const others = heads.filter(({ isLeast }) => isLeast).map((head) => head.take());
       if (least === undefined) {
-        // The series of this node is the next one, alone or together with those of other nodes.
+        // The series of this node is the next one, with or without those of other nodes.
         ownPlace++;
         if (ownSeries)
-          united.push(others.length === 0 ? ownSeries : new UnitedSeries(ownSeries.labels, ownSeries, others, shared));
+          united.push(others.length === 0 ? ownSeries : new UnitedSeries(ownSeries.labels, ownSeries, others, tools));
       } else {
-        united.push(new UnitedSeries(least.labels, undefined, others, shared));
+        united.push(new UnitedSeries(least.labels, undefined, others, tools));
       }
     }
     return united;
@@ -196,8 +196,8 @@ function orderOf(series: Told, other: Told | Labels | undefined): number {
   return Labels.compare(series.labels, isTold ? other.labels : other);
 }
 
-/** What all series of a request share. */
-class Shared {
+/** The buffers and keys for all series of a request. */
+class UnionTools {
   readonly other = new SampleBuffer();
   readonly merged = new SampleBuffer();
   readonly uniter = new RollupUniter();
@@ -214,28 +214,31 @@ class UnitedSeries implements SelectedSeries {
   readonly labels: Labels;
   readonly #own: SelectedSeries | undefined;
   readonly #others: readonly Told[];
-  readonly #shared: Shared;
+  readonly #tools: UnionTools;
 
-  constructor(labels: Labels, own: SelectedSeries | undefined, others: readonly Told[], shared: Shared) {
+  constructor(labels: Labels, own: SelectedSeries | undefined, others: readonly Told[], tools: UnionTools) {
     this.labels = labels;
     this.#own = own;
     this.#others = others;
-    this.#shared = shared;
+    this.#tools = tools;
   }
 
   readRollups(into: Rollups, field: RollupField): void {
     const ofOthers = this.#others.map((told) => {
-      const alone = new UnitedSeries(this.labels, undefined, [told], this.#shared);
-      return { read: alone.read.bind(alone), readRollups: (table: Rollups) => told.rollups && table.add(told.rollups) };
+      const single = new UnitedSeries(this.labels, undefined, [told], this.#tools);
+      return {
+        read: single.read.bind(single),
+        readRollups: (table: Rollups) => told.rollups && table.add(told.rollups),
+      };
     });
-    this.#shared.uniter.unite(this.#own ? [this.#own, ...ofOthers] : ofOthers, field, into);
+    this.#tools.uniter.unite(this.#own ? [this.#own, ...ofOthers] : ofOthers, field, into);
   }
 
   read(into: SampleBuffer, range?: TimeRange): void {
     if (this.#own) this.#own.read(into, range);
     else into.clear();
     let isChanged = false;
-    const { keys, sparing } = this.#shared;
+    const { keys, sparing } = this.#tools;
     for (const told of this.#others) {
       if (sparing) told.reportLacking(range, sparing);
       for (const whole of told.pieces) {
@@ -254,7 +257,7 @@ class UnitedSeries implements SelectedSeries {
       return false;
     }
     if (endsWith(into, piece)) return false;
-    const { other, merged } = this.#shared;
+    const { other, merged } = this.#tools;
     fill(other, piece);
     const isBehind = (into.timestampsMs[into.count - 1] as number) < (other.timestampsMs[0] as number);
     if (isBehind) appendSamples(into, other);

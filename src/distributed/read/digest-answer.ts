@@ -1,4 +1,4 @@
-// Computes the digests of this node's share of a comparison (slice-digests.ts).
+// Computes the digests of this node's split of a comparison (slice-digests.ts).
 import { holdsPartition } from '../../base/index.ts';
 import { fingerprintsOf, type ReadSegment, SampleBuffer } from '../../model/index.ts';
 import type { ReadControl, Reader, ReadSession } from '../../storage/index.ts';

@@ -4,17 +4,14 @@ import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import { secondMs, TimbalaError } from '../../base/index.ts';
 import { type FragmentRequest, LimitedQueryControl, PromqlEngine, type Queryable } from '../../promql/index.ts';
-import { shareOf } from '../../../test/fixtures/promql/share.ts';
+import { playedFragments, shareOf } from '../../../test/fixtures/promql/share.ts';
 import { MemoryQueryable } from '../../promql/memory-queryable.ts';
 import { fragmentEvaluator } from './fragment-evaluator.ts';
 
 async function requestOf(text: string): Promise<FragmentRequest> {
   let asked: FragmentRequest | undefined;
   const queryable: Queryable = Object.assign(new MemoryQueryable(), {
-    fragments: async (request: FragmentRequest) => {
-      asked = request;
-      return undefined;
-    },
+    fragments: playedFragments((request) => void (asked = request)),
   });
   await new PromqlEngine().instantQuery({ text, timeMs: 1000 }, queryable, new LimitedQueryControl());
   assert(asked);

@@ -1,4 +1,4 @@
-// Evaluates a fragment of another node's query over this node's share, with limits of its own.
+// Evaluates a fragment of another node's query over this node's split, with limits of its own.
 import type { Clock } from '../../ports/index.ts';
 import { evaluateFragment, type EngineKernels, LimitedQueryControl } from '../../promql/index.ts';
 import type { FragmentEvaluator } from './answer-reader.ts';

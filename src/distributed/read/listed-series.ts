@@ -4,7 +4,7 @@ import { decodeLabels, Labels, LabelsSet } from '../../model/index.ts';
 import type { QueryControl } from '../../promql/index.ts';
 import { labelsBytesUsual } from '../../storage/index.ts';
 
-/** Memory of a label set and its places here, of a reference, and of a shared string. The characters were counted with their frame. */
+/** Memory of a label set and its places here, of a reference, and of an interned string. The characters were counted with their frame. */
 const [labelSetBytes, pointerBytes, stringBytes] = [160, 8, 48];
 
 export class ListedSeries {
@@ -12,7 +12,7 @@ export class ListedSeries {
   readonly all: Labels[] = [];
   readonly #known = new LabelsSet();
   /** Decoding makes a new string for each name and value, although most of them repeat. */
-  readonly #shared = new Map<string, string>();
+  readonly #interned = new Map<string, string>();
 
   addOwn(series: readonly Labels[]): void {
     for (const labels of series) if (this.#known.add(labels)) this.all.push(labels);
@@ -24,10 +24,10 @@ export class ListedSeries {
     if (this.#known.has(decoded)) return;
     let bytes = labelSetBytes + pointerBytes * decoded.pairs.length;
     const pairs = decoded.pairs.map((text) => {
-      const known = this.#shared.get(text);
+      const known = this.#interned.get(text);
       if (known !== undefined) return known;
       bytes += stringBytes;
-      this.#shared.set(text, text);
+      this.#interned.set(text, text);
       return text;
     });
     control.addBytes(Math.max(labelsBytesUsual, bytes));

@@ -1,41 +1,34 @@
-// Runs the reads of one query in its worker: pulls their events from the main thread, and keeps the snapshots of this node's storage. Each
-// snapshot is taken after the survey on which its plan rests.
+// Runs the reads of one query in its worker: pulls their events from the main thread, keeps the snapshots of this node's storage, and notes
+// how each read went. Each snapshot is taken after the survey on which its plan rests.
 import { hasCode, minuteMs, present, type RpcPeer, TimbalaError } from '../../base/index.ts';
-import type { ReadEvent, ReadSelection, WantedOfShared } from '../../cluster/index.ts';
+import type { PlanEvent, ReadSelection, WantedOfOverlaps } from '../../cluster/index.ts';
+import { type Declined, declined, type Fallback, fallbackSorts, type ReadNote, type Tried } from '../../model/index.ts';
 import { CountedControl, type QueryControl } from '../../promql/index.ts';
 import type { Reader, ReadSession } from '../../storage/index.ts';
-import type { ClusterReadHandlers, ReadCall } from './read-protocol.ts';
+import { expandFrame } from './compressed-frames.ts';
+import type { ClusterReadHandlers, WorkerRequest } from './read-protocol.ts';
 
 /** Time limit of reads for queries without a limit of their own. */
 const readTimeoutMs = 2 * minuteMs;
 
-export const remainingMsOf = (control: QueryControl): number => control.remainingMs?.() ?? readTimeoutMs;
-
 /** Collects the results of one attempt of a read. A new attempt begins with a new object. */
 export interface Gathering {
-  /**
-   * Reads this node's share of the plan, from one fixed state of the storage. Returns what to request from nodes that
-   * share partitions with this one.
-   */
-  begin(session: ReadSession, planned: PlannedEvent, control: QueryControl): Promise<WantedOfShared | undefined>;
-  add(source: string, frame: Uint8Array, control: QueryControl): void;
+  /** Reads this node's segments of the plan, from one fixed state of the storage. */
+  begin(session: ReadSession): Promise<WantedOfOverlaps | undefined>;
+  /** The frame counts in the memory of the attempt. `source` is the same for all frames of a split. */
+  add(source: string, frame: Uint8Array): void;
 }
 
-type PlannedEvent = Extract<ReadEvent, { kind: 'plan' }>;
+/** `control` counts the memory of the attempt, which is released if that is given up. */
+export type BeginAttempt<G extends Gathering> = (plan: PlanEvent, control: QueryControl) => G;
 
-export type ReadTerms = Partial<Omit<ReadCall, 'readId' | 'callId' | 'selection'>>;
-
-/** Makes this node's frame. The memory that it counts is released afterwards. */
-export type FrameOfOwn = (session: ReadSession, planned: PlannedEvent, control: QueryControl) => Promise<Uint8Array>;
-
-interface Frames {
-  readonly planned: PlannedEvent;
-  readonly own: Uint8Array | undefined;
-  readonly others: ReadonlyMap<string, Uint8Array>;
-  readonly warnings: readonly string[];
+export interface WorkerRead {
+  readonly way: ReadNote['way'];
+  readonly selection: ReadSelection;
+  readonly request: WorkerRequest;
 }
 
-/** Ids of reads. They are unique on the channel of a worker. */
+/** Ids of reads and pins. They are unique on the channel of a worker. */
 export class ReadIds {
   #next = 1;
 
@@ -49,25 +42,31 @@ export interface QueryReadsOptions {
   readonly main: RpcPeer<ClusterReadHandlers>;
   readonly readIds: ReadIds;
   readonly callId: number;
-  /** As in ReadOptions, for all reads. */
-  readonly oneCopyOf?: number | undefined;
   /** Called when the query has waited for the main thread or for other nodes, before it goes on. */
   readonly onResume?: () => void;
 }
 
 export class QueryReads {
-  /** True if this holds for one of the reads (ReadEvent). */
+  /** These two are as in ReadOutcome, of all reads together. */
+  readonly warnings = new Set<string>();
   isOfMinority = false;
+  /** The pin of a query that reads several stretches. */
+  pinOfStretches: number | undefined;
   readonly #options: QueryReadsOptions;
+  readonly #notes = new Map<string, ReadNote>();
   readonly #sessions = new Set<ReadSession>();
-  /** The snapshot for each survey that reads share. It stays open until the query ends. */
+  /** The snapshot for each survey of `pinOfStretches`. It stays open until the query ends. */
   readonly #sessionsOfSurveys = new Map<number, ReadSession>();
-  readonly #surveyIds: number[] = [];
-  #sharedSurveyId: number | undefined;
+  readonly #pins: number[] = [];
   #isClosed = false;
 
   constructor(options: QueryReadsOptions) {
     this.#options = options;
+  }
+
+  /** In the order in which each first happened. */
+  get notes(): ReadNote[] {
+    return [...this.#notes.values()];
   }
 
   /** What this node's storage could not read. */
@@ -75,113 +74,105 @@ export class QueryReads {
     return [...new Set(this.#sessions.values().flatMap((session) => session.warnings()))];
   }
 
-  /** The main thread keeps the survey until the query ends. */
-  newSurveyId(): number {
-    const surveyId = this.#options.readIds.take();
-    this.#surveyIds.push(surveyId);
-    return surveyId;
-  }
-
-  /** Further reads share one survey. */
-  shareSurvey(): void {
-    this.#sharedSurveyId ??= this.newSurveyId();
+  /** The main thread keeps its survey until the query ends. */
+  newPin(): number {
+    const pin = this.#options.readIds.take();
+    this.#pins.push(pin);
+    return pin;
   }
 
   close(): void {
     this.#isClosed = true;
     for (const session of this.#sessions) session.close();
     this.#sessions.clear();
-    for (const surveyId of this.#surveyIds.splice(0)) this.#options.main.notify('forgetSurvey', { surveyId });
+    for (const pin of this.#pins.splice(0)) this.#options.main.notify('unpin', pin);
   }
 
-  /** Runs a read that each node answers with one frame at most. */
-  async frames(selection: ReadSelection, terms: ReadTerms, control: QueryControl, ofOwn: FrameOfOwn): Promise<Frames> {
-    const { gathered, warnings } = await this.read(selection, terms, control, () => {
-      const others = new Map<string, Uint8Array>();
-      let planned: PlannedEvent | undefined;
-      let own: Uint8Array | undefined;
-      return {
-        begin: async (session, event, attempt) => {
-          planned = event;
-          const counted = new CountedControl(attempt);
-          if (event.own.length > 0) own = await ofOwn(session, event, counted).finally(() => counted.giveBack());
-          attempt.addBytes(own?.length ?? 0);
-          return undefined;
-        },
-        add: (source, frame) => others.set(source, frame),
-        finish: () => ({ planned: present(planned, 'a plan'), own, others }),
-      };
-    });
-    return { ...gathered.finish(), warnings };
+  /** Every way that a query gives up goes through here, so that it is explained and counted. */
+  decline(way: ReadNote['way'], fallback: Fallback): Declined {
+    this.#note(way, 'declined', fallback);
+    if (fallbackSorts[fallback.reason] !== 'choice') this.#options.main.notify('countFallback', fallback.reason);
+    return declined(fallback);
   }
 
-  /** Runs one read of the cluster, with as many attempts as it needs. */
-  async read<G extends Gathering>(
-    selection: ReadSelection,
-    terms: ReadTerms,
-    control: QueryControl,
-    gathering: () => G,
-  ): Promise<{ readonly gathered: G; readonly warnings: readonly string[] }> {
-    const { main, readIds, callId, oneCopyOf, onResume } = this.#options;
+  /** Runs one read of the cluster, with as many attempts as it needs. Only a shortcut can be declined. */
+  async read<G extends Gathering>(read: WorkerRead, control: QueryControl, begin: BeginAttempt<G>): Promise<Tried<G>> {
+    const [{ way, selection, request }, { main, readIds, callId, onResume }] = [read, this.#options];
     const readId = readIds.take();
-    const usual = { deadlineMs: remainingMsOf(control), surveyId: this.#sharedSurveyId, oneCopyOf };
-    let gathered: G | undefined;
-    let session: ReadSession | undefined;
-    // Counts the memory of one attempt, so that it can be freed before the next.
-    const attempt = new CountedControl(control);
-    let isOver = false;
-    let wantedOfShared: WantedOfShared | undefined;
+    // A shortcut leaves half of the time for a read of samples, in case it fails.
+    const timeFraction = way === 'push_down' || way === 'comparison' ? 0.5 : 1;
+    const deadlineMs = timeFraction * (control.remainingMs?.() ?? readTimeoutMs);
+    const memory = new CountedControl(control);
+    let attempt: { readonly gathering: G; readonly session: ReadSession } | undefined;
+    const giveUpAttempt = (): void => {
+      memory.giveBack();
+      if (attempt) this.#giveBack(attempt.session);
+    };
     try {
-      let event = await main.call('open', { ...usual, ...terms, readId, callId, selection });
+      let event = await main.call('open', { readId, callId, selection, request, deadlineMs });
       for (;;) {
         onResume?.();
         control.check();
-        if (event.kind === 'end') {
-          isOver = true;
-          this.isOfMinority ||= event.isOfMinority === true;
-          return { gathered: present(gathered, 'an attempt'), warnings: event.warnings };
-        }
-        if (event.kind === 'frame') {
-          attempt.addBytes(event.frame.length);
-          // A node may send two shares. Each of them is a sorted list of its own.
-          const source = event.isShared ? `${event.from}, shared` : event.from;
-          present(gathered, 'an attempt').add(source, event.frame, attempt);
-        } else {
-          attempt.giveBack();
-          this.#giveBack(session);
-          session = this.#openSession(event);
-          gathered = gathering();
-          // The final event confirms the state that is read here. So this must be read before the next event is
-          // requested.
-          wantedOfShared = await gathered.begin(session, event, attempt);
-        }
-        event = await main.call('next', wantedOfShared ? { readId, wantedOfShared } : { readId });
-        wantedOfShared = undefined;
+        let wantedOfOverlaps: WantedOfOverlaps | undefined;
+        if (event.kind === 'plan') {
+          giveUpAttempt();
+          attempt = { gathering: begin(event, memory), session: this.#openSession(event) };
+          wantedOfOverlaps = await attempt.gathering.begin(attempt.session);
+        } else if (event.kind === 'frame') {
+          const frame = plainFrameOf(event, memory);
+          const source = event.overlapsOwn ? `${event.from}, overlapping` : event.from;
+          present(attempt, 'an attempt').gathering.add(source, frame);
+        } else break;
+        event = await main.call('next', { readId, wantedOfOverlaps });
       }
+      for (const retry of event.retries) this.#note(way, 'retried', retry);
+      if (event.kind === 'declined') {
+        giveUpAttempt();
+        return this.decline(way, event.fallback);
+      }
+      for (const leftOut of event.leftOut?.length ? event.leftOut : [undefined]) this.#note(way, event.kind, leftOut);
+      // The push-down after a comparison has the same warnings.
+      if (event.kind === 'partial' && way !== 'comparison') {
+        for (const warning of event.warnings) this.warnings.add(warning);
+        this.isOfMinority ||= event.isOfMinority;
+      }
+      return { kind: 'done', value: present(attempt, 'an attempt').gathering };
     } catch (error) {
-      // The main thread has cancelled the read already.
-      isOver ||= hasCode(error, 'RPC_CLOSED');
-      attempt.giveBack();
-      this.#giveBack(session);
+      giveUpAttempt();
+      // Otherwise the main thread has cancelled the read already.
+      if (!hasCode(error, 'RPC_CLOSED')) main.notify('cancel', { readId });
       throw error;
-    } finally {
-      if (!isOver) main.notify('cancel', { readId });
     }
   }
 
-  #openSession({ surveyNumber }: PlannedEvent): ReadSession {
+  #note(way: ReadNote['way'], outcome: ReadNote['outcome'], fallback?: Fallback): void {
+    const key = [way, outcome, fallback?.reason, fallback?.member].join();
+    const { count = 0, fallback: first = fallback } = this.#notes.get(key) ?? {};
+    this.#notes.set(key, { way, outcome, fallback: first, count: count + 1 });
+  }
+
+  #openSession({ surveyNumber }: PlanEvent): ReadSession {
     if (this.#isClosed) throw new TimbalaError('QUERY_CANCELLED', 'the query has ended already');
-    const shared = surveyNumber === undefined ? undefined : this.#sessionsOfSurveys.get(surveyNumber);
-    const session = shared ?? this.#options.reader.openQuerySession();
+    const known = surveyNumber === undefined ? undefined : this.#sessionsOfSurveys.get(surveyNumber);
+    const session = known ?? this.#options.reader.openQuerySession();
     this.#sessions.add(session);
     if (surveyNumber !== undefined) this.#sessionsOfSurveys.set(surveyNumber, session);
     return session;
   }
 
-  #giveBack(session: ReadSession | undefined): void {
-    // Other reads may still use the snapshot of a shared survey.
-    if (!session || this.#sharedSurveyId !== undefined) return;
-    session.close();
-    this.#sessions.delete(session);
+  #giveBack(session: ReadSession): void {
+    // Other reads may still use the snapshot of a pinned survey.
+    if (this.#sessionsOfSurveys.values().some((pinned) => pinned === session)) return;
+    if (this.#sessions.delete(session)) session.close();
   }
+}
+
+/** Counts it in `memory`. */
+function plainFrameOf(
+  { frame, isCompressed }: { frame: Uint8Array; isCompressed?: boolean },
+  memory: QueryControl,
+): Uint8Array {
+  if (isCompressed) return expandFrame(frame, (count) => memory.addBytes(count));
+  memory.addBytes(frame.length);
+  return frame;
 }

@@ -1,7 +1,13 @@
 // The calls of a query worker to the main thread, for reads of the whole cluster. The worker pulls one event at a time,
 // so that the main thread holds at most one frame of each node.
-import type { AgreementRound, ReadEvent, ReadSelection, WantedOfShared } from '../../cluster/index.ts';
-import type { StepReach } from '../../promql/index.ts';
+import type { ClusterRequest, ReadEvent, ReadSelection, WantedOfOverlaps } from '../../cluster/index.ts';
+import type { FallbackReason } from '../../model/index.ts';
+
+/** The worker names a pinned survey by a number, which is unique on its channel. The main thread keeps it until `unpin`. */
+export type WorkerRequest = ClusterRequest<number>;
+
+/** A frame may be compressed (compressed-frames.ts). */
+export type WorkerEvent = ReadEvent & { readonly isCompressed?: boolean };
 
 export interface ReadCall {
   /** Chosen by the worker; unique on its channel. */
@@ -9,36 +15,28 @@ export interface ReadCall {
   /** The API call of this read. If its client disconnects, the main thread cancels the read. */
   readonly callId: number;
   readonly selection: ReadSelection;
+  readonly request: WorkerRequest;
   readonly deadlineMs: number;
-  /** As in ReadOptions. */
-  readonly alone?: StepReach | undefined;
-  readonly round?: AgreementRound | undefined;
-  readonly format?: string | undefined;
-  readonly partitions?: Uint8Array | undefined;
-  readonly oneCopyOf?: number | undefined;
-  /** Reads with the same id share a survey of the marks, until `forgetSurvey`. Unique on the channel. */
-  readonly surveyId?: number | undefined;
-  /** Another such id, for the rounds of one agreement. */
-  readonly agreementId?: number | undefined;
 }
 
 export interface NextCall {
   readonly readId: number;
   /** As in ReadStream.next. */
-  readonly wantedOfShared?: WantedOfShared | undefined;
+  readonly wantedOfOverlaps?: WantedOfOverlaps | undefined;
 }
 
 /** Served by the main thread to each query worker. Reads fail with the errors of ReadStream.next. */
 export type ClusterReadHandlers = {
   /** Opens a read and returns its first event. */
-  readonly open: (call: ReadCall) => Promise<ReadEvent>;
-  readonly next: (argument: NextCall) => Promise<ReadEvent>;
+  readonly open: (call: ReadCall) => Promise<WorkerEvent>;
+  readonly next: (argument: NextCall) => Promise<WorkerEvent>;
   readonly cancel: (argument: { readonly readId: number }) => void;
-  readonly forgetSurvey: (argument: { readonly surveyId: number }) => void;
+  readonly unpin: (pin: number) => void;
   /** Names of the owners of each of these partitions. Throws CLUSTER_NOT_JOINED. */
   readonly owners: (partitions: readonly number[]) => readonly (readonly string[])[];
-  /** As in ClusterReader. */
-  readonly ownShare: (argument: undefined) => number | undefined;
+  /** These two are as in ClusterReader. */
+  readonly ownedFraction: (argument: undefined) => number | undefined;
+  readonly countFallback: (reason: FallbackReason) => void;
   /** Reports damaged samples on this node. For a while, reads then prefer other nodes that have the same samples. */
   readonly suspectOwn: (argument: undefined) => void;
 };

@@ -1,17 +1,29 @@
 // Cluster reads in the main thread, for the query workers. It opens reads, forwards their events, and cancels them when
 // the worker has ended or the client has disconnected.
 import { RpcPeer, type Span, TimbalaError, Transferred } from '../../base/index.ts';
-import type { ReadEvent, ReadOptions, ReadStream, ReadSelection } from '../../cluster/index.ts';
+import type { AskedRead, ClusterRequest, PinnedSurvey, ReadStream } from '../../cluster/index.ts';
+import type { FallbackReason } from '../../model/index.ts';
 import type { Channel } from '../../ports/index.ts';
-import type { ClusterReadHandlers, NextCall, ReadCall } from './read-protocol.ts';
+import { askCompressed } from './compressed-frames.ts';
+import type { ClusterReadHandlers, NextCall, ReadCall, WorkerEvent } from './read-protocol.ts';
 
-/** The reads of ClusterNode. `open` throws READ_NOT_MEMBER or CLUSTER_NOT_JOINED while there is no cluster. */
+/** The reads of ClusterReader. `open` throws READ_NOT_MEMBER or CLUSTER_NOT_JOINED while there is no cluster. */
 export interface ClusterReads {
-  open(selection: ReadSelection, options: ReadOptions): ReadStream;
-  /** As in ClusterReadHandlers. */
+  open(asked: AskedRead, deadlineMs: number): ReadStream;
+  newPin(): PinnedSurvey;
+  isReadByAll(format: string): boolean;
+  /** These are as in ClusterReadHandlers. */
   owners(partition: number): readonly string[];
-  ownShare(): number | undefined;
+  ownedFraction(): number | undefined;
+  countFallback(reason: FallbackReason): void;
   suspectOwn(): void;
+}
+
+interface OpenStream {
+  readonly call: ReadCall;
+  readonly stream: ReadStream;
+  readonly span: Span | undefined;
+  readonly isCompressed: boolean;
 }
 
 export class ReadService {
@@ -28,13 +40,14 @@ export class ReadService {
 
   /** Serves a worker. Call the returned function when the worker has ended, to cancel its reads. */
   serve(channel: Channel): () => void {
-    const open = new Map<
-      number,
-      { readonly call: ReadCall; readonly stream: ReadStream; readonly span: Span | undefined }
-    >();
-    const surveys = new Map<number, object>();
-    const objectOf = (id: number | undefined): object | undefined =>
-      id === undefined ? undefined : (surveys.get(id) ?? surveys.set(id, {}).get(id));
+    const open = new Map<number, OpenStream>();
+    const pins = new Map<number, PinnedSurvey>();
+    const withPin = (request: ReadCall['request']): ClusterRequest<PinnedSurvey> => {
+      if (request.kind === 'one-copy' || request.pin === undefined) return request as ClusterRequest<never>;
+      const pin = pins.get(request.pin) ?? this.#reads.newPin();
+      pins.set(request.pin, pin);
+      return { ...request, pin };
+    };
     const end = (readId: number): void => {
       const read = open.get(readId);
       open.delete(readId);
@@ -43,13 +56,19 @@ export class ReadService {
       read.span?.end();
       this.#forget(read.call.callId, read.stream);
     };
-    const next = async ({ readId, wantedOfShared }: NextCall): Promise<Transferred<ReadEvent>> => {
+    const next = async ({ readId, wantedOfOverlaps }: NextCall): Promise<Transferred<WorkerEvent>> => {
       const read = open.get(readId);
       if (!read) throw new TimbalaError('QUERY_CANCELLED', 'the read was cancelled');
       try {
-        const event = await read.stream.next(wantedOfShared);
-        if (event.kind === 'end') end(readId);
-        return transferred(event);
+        const { stream, isCompressed } = read;
+        const wrapped =
+          isCompressed && wantedOfOverlaps?.entries().map(([name, each]) => [name, askCompressed(each)] as const);
+        const event = await stream.next(wrapped ? new Map(wrapped) : wantedOfOverlaps);
+        if (event.kind !== 'plan' && event.kind !== 'frame') end(readId);
+        // The decoder of messages gives each frame a buffer of its own, so it is aligned for readers of columns, and can be moved.
+        return event.kind === 'frame'
+          ? new Transferred({ ...event, isCompressed }, [event.frame.buffer])
+          : new Transferred(event, []);
       } catch (error) {
         end(readId);
         throw error;
@@ -58,18 +77,23 @@ export class ReadService {
     // `Transferred` tells the channel which buffers to move. Callers see the plain types of ClusterReadHandlers.
     const handlers = {
       open: (call: ReadCall) => {
-        const [surveyOf, agreementOf] = [call.surveyId, call.agreementId].map(objectOf);
         const span = this.#spansByCall.get(call.callId)?.begin('read the cluster');
-        const stream = this.#reads.open(call.selection, { ...call, surveyOf, agreementOf, span });
-        open.set(call.readId, { call, stream, span });
+        // Digests do not compress.
+        const isCompressed = call.request.kind !== 'compare' && this.#reads.isReadByAll('compressed');
+        const selection = isCompressed
+          ? { ...call.selection, wanted: askCompressed(call.selection.wanted) }
+          : call.selection;
+        const stream = this.#reads.open({ selection, request: withPin(call.request), span }, call.deadlineMs);
+        open.set(call.readId, { call, stream, span, isCompressed });
         this.#keep(call.callId, stream);
         return next(call);
       },
       next,
       cancel: ({ readId }: { readonly readId: number }) => end(readId),
-      forgetSurvey: ({ surveyId }: { readonly surveyId: number }) => void surveys.delete(surveyId),
+      unpin: (pin: number) => void pins.delete(pin),
       owners: (partitions: readonly number[]) => partitions.map((partition) => this.#reads.owners(partition)),
-      ownShare: () => this.#reads.ownShare(),
+      ownedFraction: () => this.#reads.ownedFraction(),
+      countFallback: (reason: FallbackReason) => this.#reads.countFallback(reason),
       suspectOwn: () => this.#reads.suspectOwn(),
     } satisfies Record<keyof ClusterReadHandlers, unknown>;
     void new RpcPeer(channel, handlers);
@@ -101,9 +125,4 @@ export class ReadService {
   cancelCall(callId: number): void {
     for (const stream of this.#streamsByCall.get(callId) ?? []) stream.cancel();
   }
-}
-
-/** The decoder of messages gives each frame a buffer of its own, so it is aligned for readers of columns, and can be moved. */
-function transferred(event: ReadEvent): Transferred<ReadEvent> {
-  return new Transferred(event, event.kind === 'frame' ? [event.frame.buffer] : []);
 }

@@ -3,7 +3,7 @@ import { createInlineChannel } from '../../ports/index.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Handlers, mib, RpcPeer, TimbalaError } from '../../base/index.ts';
-import type { ReadEvent } from '../../cluster/index.ts';
+import type { PlanEvent, ReadEvent } from '../../cluster/index.ts';
 import { encodeLabels, Labels, SampleBuffer } from '../../model/index.ts';
 import { LimitedQueryControl } from '../../promql/index.ts';
 import type { Reader } from '../../storage/index.ts';
@@ -26,7 +26,7 @@ function sessionOver(events: (ReadEvent | Promise<ReadEvent>)[]) {
     open: next,
     next,
     cancel: () => undefined,
-    forgetSurvey: () => undefined,
+    unpin: () => undefined,
     owners: () => [],
     suspectOwn: () => undefined,
   } satisfies Handlers);
@@ -51,8 +51,8 @@ function sessionOver(events: (ReadEvent | Promise<ReadEvent>)[]) {
 
 const selection = { fromMs: 0, toMs: 9, wanted: new Uint8Array() };
 const segment = { fromMs: 0, toMs: 9, partitions: Uint8Array.of(1) };
-const plan: ReadEvent = { kind: 'plan', selection, own: [segment], others: [], othersFromMs: Infinity, shared: [] };
-const end: ReadEvent = { kind: 'end', warnings: [] };
+const plan: PlanEvent = { kind: 'plan', selection, own: [segment], others: [], othersFromMs: Infinity, overlaps: [] };
+const end: ReadEvent = { kind: 'complete', retries: [] };
 const request = { matchers: [], startMs: 0, endMs: 9 };
 
 test('an abandoned attempt frees its memory', async () => {
@@ -65,7 +65,7 @@ test('an abandoned attempt frees its memory', async () => {
   assert.equal(opened.count, 0);
 });
 
-test('reads that share a survey share a snapshot, and a new survey gets a new one', async () => {
+test('reads of one survey have one snapshot, and a new survey gets a new one', async () => {
   const { session, opened } = sessionOver([1, 1, 2, 2].flatMap((surveyNumber) => [{ ...plan, surveyNumber }, end]));
   session.expectStretches();
   for (const expected of [1, 1, 2, 2]) {
@@ -101,7 +101,7 @@ test('samples and labels of other nodes count in the memory of the query', async
   const frame = writer.take();
   const events: ReadEvent[] = [
     { ...plan, own: [], others: ['b'] },
-    { kind: 'frame', from: 'b', isShared: false, frame },
+    { kind: 'frame', from: 'b', overlapsOwn: false, frame },
     end,
   ];
   const enough = new LimitedQueryControl({ bytesMax: frame.length + 1000 * seriesCount });

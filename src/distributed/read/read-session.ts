@@ -1,12 +1,14 @@
 // The whole cluster as a Queryable, for one query. The main thread plans the read and forwards the answers of other
-// nodes. The worker reads this node's share from its own reader, without encoding it.
-import { errorMessage, hasCode, sortChecked, utf8Text } from '../../base/index.ts';
-import { compareUtf8, Labels, type ReadSegment } from '../../model/index.ts';
+// nodes. The worker reads this node's segments from its own reader, without encoding it.
+import { assert, errorMessage, hasCode, sortChecked, utf8Text } from '../../base/index.ts';
+import type { ReadSelection } from '../../cluster/index.ts';
+import { compareUtf8, type Fallback, Labels, type ReadNote, type ReadSegment, type Tried } from '../../model/index.ts';
 import {
+  type BeginSum,
   CountedControl,
   type EngineKernels,
-  type FragmentAnswer,
   type FragmentRequest,
+  type FragmentSum,
   type LabelRequest,
   type QueryControl,
   type Queryable,
@@ -18,25 +20,26 @@ import { labelsBytesUsual, type ReadSession } from '../../storage/index.ts';
 import { AnswerUnion } from './answer-union.ts';
 import { knownSeries } from './known-series.ts';
 import { ListedSeries } from './listed-series.ts';
-import { OwnerAggregation } from './owner-aggregation.ts';
-import { type Gathering, QueryReads, type QueryReadsOptions } from './query-reads.ts';
+import { PushDownReads } from './push-down-reads.ts';
+import { type BeginAttempt, type Gathering, QueryReads, type QueryReadsOptions } from './query-reads.ts';
 import { SegmentSession } from './segment-session.ts';
 import { readTextFrame } from './text-frame.ts';
 import { encodeWanted, type WantedLabels } from './wanted.ts';
 
-type OwnTexts = (share: SegmentSession, control: QueryControl) => Promise<string[]>;
+type OwnTexts = (local: SegmentSession, control: QueryControl) => Promise<string[]>;
 
 export interface ClusterSessionOptions extends QueryReadsOptions {
   readonly kernels?: EngineKernels;
+  /** If it is given, the query reads only one copy of this partition. */
+  readonly oneCopyOf?: number | undefined;
 }
 
 export class ClusterSession implements Queryable {
   readonly #options: ClusterSessionOptions;
   readonly #reads: QueryReads;
-  readonly #aggregation: OwnerAggregation;
-  readonly #warnings = new Set<string>();
+  readonly #pushDowns: PushDownReads;
   readonly #lacks = new Set<string>();
-  #ownShare: Promise<number | undefined> | undefined;
+  #ownedFraction: Promise<number | undefined> | undefined;
   /** Set if the bucket has failed other nodes, which are now asked for what they have without it. */
   #ofOthersBucket: string | undefined;
   /** False if other nodes were read for the older half of a selected range. Usually they are read for the current window only. */
@@ -45,23 +48,22 @@ export class ClusterSession implements Queryable {
   constructor(options: ClusterSessionOptions) {
     this.#options = options;
     this.#reads = new QueryReads(options);
-    this.#aggregation = new OwnerAggregation({
+    this.#pushDowns = new PushDownReads({
       reads: this.#reads,
       reader: options.reader,
       kernels: options.kernels,
       estimate: (requests, control) => this.estimate(requests, control),
       select: (requests, control, partitions) => this.#select(requests, control, partitions),
-      warn: (warnings) => this.#warn(warnings),
     });
   }
 
-  /** True if this holds for one of its reads (ReadEvent). */
+  /** True if this holds for one of its reads (ReadOutcome). */
   get isOfMinority(): boolean {
     return this.#reads.isOfMinority;
   }
 
   warnings(): readonly string[] {
-    return [...this.#warnings, ...this.lacks()];
+    return [...this.#reads.warnings, ...this.lacks()];
   }
 
   /** Those of the warnings that tell of samples which a node has and can't read. With the others, samples only may be missing. */
@@ -75,7 +77,7 @@ export class ClusterSession implements Queryable {
   }
 
   /**
-   * True if this node's share lacks damaged samples. Repeated queries then read from other nodes, which may have them.
+   * True if this node's storage lacks damaged samples. Repeated queries then read from other nodes, which may have them.
    */
   leaveDamageToOthers(): boolean {
     const isDamaged = this.#reads.ownWarnings().length > 0;
@@ -88,25 +90,37 @@ export class ClusterSession implements Queryable {
     this.#reads.close();
   }
 
-  /** Further reads share one survey of the marks, and so one snapshot of this node's storage, unless the cluster changes. */
+  /** Further reads use one survey of the marks, and so one snapshot of this node's storage, unless the cluster changes. */
   expectStretches(): void {
-    this.#reads.shareSurvey();
+    this.#reads.pinOfStretches ??= this.#reads.newPin();
   }
 
   /** A hash spreads the series, so those of this node are a sample of all. If it owns none, the estimates are infinite. */
   async estimate(requests: readonly SelectRequest[], control: QueryControl): Promise<number[] | undefined> {
-    const share = await (this.#ownShare ??= this.#options.main.call('ownShare', undefined));
-    if (share === undefined) return undefined;
+    const fraction = await (this.#ownedFraction ??= this.#options.main.call('ownedFraction', undefined));
+    if (fraction === undefined) return undefined;
     const session = this.#options.reader.openQuerySession();
     try {
-      return (await session.countSeries(requests, control)).map((count) => (share ? count / share : Infinity));
+      return (await session.countSeries(requests, control)).map((count) => (fraction ? count / fraction : Infinity));
     } finally {
       session.close();
     }
   }
 
-  fragments(request: FragmentRequest, control: QueryControl): Promise<FragmentAnswer | undefined> {
-    return this.#aggregation.fragments(request, control);
+  fragments<Sum extends FragmentSum>(
+    request: FragmentRequest,
+    begin: BeginSum<Sum>,
+    control: QueryControl,
+  ): Promise<Tried<Sum>> {
+    return this.#pushDowns.fragments(request, begin, control);
+  }
+
+  noteFallback(fallback: Fallback): void {
+    this.#reads.decline('push_down', fallback);
+  }
+
+  readNotes(): readonly ReadNote[] {
+    return this.#reads.notes;
   }
 
   async select(requests: readonly SelectRequest[], control: QueryControl): Promise<Selection[]> {
@@ -118,6 +132,7 @@ export class ClusterSession implements Queryable {
       } catch (error) {
         if (!hasCode(error, 'BUCKET_UNAVAILABLE')) throw error;
         counted.giveBack();
+        this.#reads.decline('samples', { reason: 'bucket_unavailable', detail: errorMessage(error) });
         this.#ofOthersBucket = `other nodes can't read the bucket; old samples may be missing (${errorMessage(error)})`;
       }
     }
@@ -139,16 +154,16 @@ export class ClusterSession implements Queryable {
     const wanted = encodeWanted({ kind: 'samples', requests: sparingly });
     const fromMs = Math.min(...requests.map(({ startMs }) => startMs));
     const toMs = Math.max(...requests.map(({ endMs }) => endMs));
-    const { gathered, warnings } = await this.#reads.read({ fromMs, toMs, wanted }, { partitions }, control, () => {
+    const gathered = await this.#read('samples', { fromMs, toMs, wanted }, partitions, control, (planned, attempt) => {
       const union = new AnswerUnion(requests.length);
       let own: readonly { readonly series: readonly SelectedSeries[] }[] = [];
       return {
-        begin: async (session, planned, attempt) => {
+        begin: async (session) => {
           this.isMostlyOwn &&= planned.othersFromMs > (fromMs + toMs) / 2;
           if (planned.own.length > 0) own = await this.#shown(session, planned.own).select(requests, attempt);
           const series = own.map((selection) => selection.series);
           return new Map(
-            planned.shared.map(({ from, segments }) => {
+            planned.overlaps.map(({ from, segments }) => {
               const known = knownSeries(this.#options.reader, series, segments, () => attempt.check());
               for (const { length } of known) attempt.addBytes(length);
               return [from, encodeWanted({ kind: 'samples', requests, known })];
@@ -166,7 +181,6 @@ export class ClusterSession implements Queryable {
           }),
       };
     });
-    this.#warn(warnings);
     return gathered.finish();
   }
 
@@ -174,8 +188,23 @@ export class ClusterSession implements Queryable {
     return new SegmentSession(session, own, this.#options.reader);
   }
 
-  #warn(warnings: readonly string[]): void {
-    for (const warning of warnings) this.#warnings.add(warning);
+  async #read<G extends Gathering>(
+    way: 'samples' | 'labels',
+    selection: ReadSelection,
+    partitions: Uint8Array | undefined,
+    control: QueryControl,
+    begin: BeginAttempt<G>,
+  ): Promise<G> {
+    const { oneCopyOf: partition } = this.#options;
+    const tried = await this.#reads.read(
+      partition === undefined
+        ? { way, selection, request: { kind: 'samples', partitions, pin: this.#reads.pinOfStretches } }
+        : { way: 'one_copy', selection, request: { kind: 'one-copy', partition } },
+      control,
+      begin,
+    );
+    assert(tried.kind === 'done', 'only a shortcut can be declined');
+    return tried.value;
   }
 
   /** `partitions`: as in the storage's reader. */
@@ -186,7 +215,7 @@ export class ClusterSession implements Queryable {
       control,
       () => new ListedSeries(),
       {
-        own: async (into, share, attempt) => into.addOwn(await share.series(request, attempt)),
+        own: async (into, local, attempt) => into.addOwn(await local.series(request, attempt)),
         told: (into, text, attempt) => into.addTold(text, attempt),
       },
       partitions,
@@ -204,19 +233,19 @@ export class ClusterSession implements Queryable {
   }
 
   labelNames(request: LabelRequest, control: QueryControl): Promise<string[]> {
-    const own: OwnTexts = (share, attempt) => share.labelNames(request, attempt);
+    const own: OwnTexts = (local, attempt) => local.labelNames(request, attempt);
     return this.#texts({ ...request, of: 'names', name: '', limit: request.limit }, control, own);
   }
 
   labelValues(name: string, request: LabelRequest, control: QueryControl): Promise<string[]> {
-    const own: OwnTexts = (share, attempt) => share.labelValues(name, request, attempt);
+    const own: OwnTexts = (local, attempt) => local.labelValues(name, request, attempt);
     return this.#texts({ ...request, of: 'values', name, limit: request.limit }, control, own);
   }
 
   async #texts(request: WantedLabels, control: QueryControl, own: OwnTexts): Promise<string[]> {
     const found = await this.#labels(request, control, () => new Set<string>(), {
-      own: async (into, share, attempt) => {
-        for (const text of await own(share, attempt)) into.add(text);
+      own: async (into, local, attempt) => {
+        for (const text of await own(local, attempt)) into.add(text);
       },
       told: (into, text) => into.add(utf8Text(text)),
     });
@@ -229,28 +258,26 @@ export class ClusterSession implements Queryable {
     control: QueryControl,
     empty: () => Found,
     gather: {
-      own(into: Found, share: SegmentSession, control: QueryControl): Promise<void>;
+      own(into: Found, local: SegmentSession, control: QueryControl): Promise<void>;
       told(into: Found, text: Uint8Array, control: QueryControl): void;
     },
     partitions?: Uint8Array,
   ): Promise<Found> {
     const { startMs, endMs } = request;
     const selection = { fromMs: startMs, toMs: endMs, wanted: encodeWanted({ kind: 'labels', request }) };
-    const gathering = (): Gathering & { readonly found: Found } => {
+    const gathering: BeginAttempt<Gathering & { readonly found: Found }> = ({ own }, attempt) => {
       const into = empty();
       return {
         found: into,
-        begin: async (session, { own }, attempt) => {
+        begin: async (session) => {
           if (own.length > 0) await gather.own(into, this.#shown(session, own), attempt);
           return undefined;
         },
-        add: (_source, frame, attempt) => {
+        add: (_source, frame) => {
           for (const text of readTextFrame(frame)) gather.told(into, text, attempt);
         },
       };
     };
-    const { gathered, warnings } = await this.#reads.read(selection, { partitions }, control, gathering);
-    this.#warn(warnings);
-    return gathered.found;
+    return (await this.#read('labels', selection, partitions, control, gathering)).found;
   }
 }

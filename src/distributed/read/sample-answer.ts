@@ -1,4 +1,4 @@
-// Encodes the samples of this node's share of a read, frame by frame. Series that the asking node has already are left out.
+// Encodes the samples of this node's split of a read, frame by frame. Series that the asking node has already are left out.
 import { fingerprintsOf } from '../../model/index.ts';
 import type { ReadControl, Reader, ReadSession } from '../../storage/index.ts';
 import { partitionAt } from './fingerprints.ts';

@@ -34,7 +34,7 @@ export class SegmentRanges {
     return all;
   }
 
-  /** The ranges that all `partitions` share. Undefined if they may differ. */
+  /** The ranges that all `partitions` have in common. Undefined if they may differ. */
   get common(): readonly TimeRange[] | undefined {
     return this.#segments.length === 1 ? [this.extent] : undefined;
   }
@@ -62,7 +62,7 @@ export class SegmentRanges {
     return ranges;
   }
 
-  /** A bit for each segment that has the partition, so that most partitions share their ranges. */
+  /** A bit for each segment that has the partition, so that most partitions have the same ranges. */
   #keyOf(partition: number): number {
     if (this.#segments.length > keyBitsMax) return partition;
     let key = 0;

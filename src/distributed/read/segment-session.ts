@@ -1,4 +1,4 @@
-// A session that contains only some partitions and times of this node's storage. A share of a query is evaluated over
+// A session that contains only some partitions and times of this node's storage. A split of a read is evaluated over
 // it.
 import {
   derivedList,
@@ -45,7 +45,7 @@ export class SegmentSession implements Queryable, StoredShare {
     return this.#session.series({ ...this.#within(request), partitions: this.#ranges.partitions }, control);
   }
 
-  /** Names and values come from all partitions. This does not change the union of all shares, and avoids a look at each series. */
+  /** Names and values come from all partitions. This does not change the union of all splits, and avoids a look at each series. */
   labelNames(request: LabelRequest, control: ReadControl): Promise<string[]> {
     return this.#session.labelNames(this.#within(request), control);
   }

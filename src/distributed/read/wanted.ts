@@ -1,5 +1,6 @@
 // The request of a cluster read, encoded for the protocols: one byte for the kind, then JSON. Kind 2 is a fragment of
-// an aggregation, which PromQL encodes (docs/formats/fragments.md). Other kinds are reserved for later versions.
+// an aggregation, which PromQL encodes (docs/formats/fragments.md). Kind 5 is in compressed-frames.ts.
+// Others are reserved for later versions.
 import { LRUCache } from 'lru-cache';
 import { ByteReader, ByteWriter, kib, TimbalaError } from '../../base/index.ts';
 import { type Matcher, rollupFields, type RollupWindows } from '../../model/index.ts';

@@ -1,7 +1,7 @@
 // Which requests the coordinator sends. test/long-range/aggregations.long.test.ts tests the results.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hourMs, minuteMs, SeededRandom, TimbalaError } from '../../base/index.ts';
+import { hourMs, minuteMs, onBug, SeededRandom } from '../../base/index.ts';
 import { addBodies, companionOf, isCompanion, Labels, standInBitsOf } from '../../model/index.ts';
 import { countingBytes } from '../../../test/fixtures/model/histograms.ts';
 import { PromqlEngine } from '../engine.ts';
@@ -13,7 +13,7 @@ import type { Queryable, SelectedSeries } from '../queryable.ts';
 import { seriesView } from '../series-view.ts';
 import { evaluateFragment } from './evaluate-fragment.ts';
 import { decodeFragmentRequest } from './fragment-request.ts';
-import { shareOf } from '../../../test/fixtures/promql/share.ts';
+import { playedFragments, shareOf } from '../../../test/fixtures/promql/share.ts';
 
 const control = new LimitedQueryControl();
 const timesMs = Float64Array.from({ length: 120 }, (_, i) => i * minuteMs);
@@ -48,14 +48,14 @@ async function requestsFor(series: readonly Labels[], isUpgraded = true): Promis
       asked.push('samples');
       return stored(series).select(requests, control);
     },
-    fragments: async ({ encoded, reach: { startMs, beforeMs, afterMs }, format }) => {
-      if (format !== undefined && !isUpgraded) throw new TimbalaError('READ_FORMAT_UNKNOWN', format);
+    fragments: playedFragments(async ({ encoded, reach: { startMs, beforeMs, afterMs }, format }) => {
+      if (format !== undefined && !isUpgraded) return undefined;
       const { task = 'plain' } = decodeFragmentRequest(encoded);
       asked.push(typeof task === 'string' ? task : 'leads');
       const range = { fromMs: startMs - beforeMs, toMs: startMs + afterMs };
       const frames = series.map((labels) => evaluateFragment(encoded, range, shareOf(stored([labels])), control));
       return { ...range, frames: await Promise.all(frames) };
-    },
+    }),
   } satisfies Partial<Queryable>);
   const view = seriesView(cluster, { replicaLabels: new ReplicaLabels() }, new KnownSelectors());
   const ask = async (): Promise<string> => {
@@ -88,4 +88,16 @@ test('beside a member of an earlier version, only plain floats are aggregated', 
   assert.deepEqual(await requestsFor([m({})], false), ['plain', 'plain']);
   assert.deepEqual(await requestsFor([companionOf(m({}))], false), ['plain, samples', 'plain, samples']);
   assert.deepEqual(await requestsFor(pair, false), ['plain, samples, samples', 'plain, samples']);
+});
+
+test('a bug in a push-down is reported, and the samples give the answer', async () => {
+  const [bugs, reasons]: [Error[], string[]] = [[], []];
+  using _ = onBug((bug) => bugs.push(bug));
+  const cluster = Object.assign(new MemoryQueryable(), {
+    select: stored([m({})]).select,
+    fragments: () => Promise.reject(new TypeError('planted')),
+    noteFallback: ({ reason }) => void reasons.push(reason),
+  } satisfies Partial<Queryable>);
+  const { value } = await new PromqlEngine().instantQuery({ text: 'count(m)', timeMs: hourMs }, cluster, control);
+  assert.deepEqual([value.kind === 'vector' && value.values[0], reasons, bugs.length], [1, ['bug'], 1]);
 });

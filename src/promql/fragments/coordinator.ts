@@ -1,13 +1,20 @@
 // Gets the fragments of one aggregation, so that each series is in exactly one of them. Usually that is one request. If series
 // are scattered (census.ts), the coordinator first takes a census: a summary, and the list of all series only if that is not enough. The
 // owners then aggregate the leads, and the coordinator makes one more fragment from the samples of the series that have none.
-import { hasCode } from '../../base/index.ts';
-import { type Labels, matchersFor, type Tenants } from '../../model/index.ts';
+import { declined, type Labels, matchersFor, type Tenants, type Tried } from '../../model/index.ts';
 import type { Hints } from '../known-selectors.ts';
 import type { ReplicaLabels } from '../pairs/replica-labels.ts';
 import { neighbourMs } from '../pairs/shown-samples.ts';
 import { CountedControl } from '../query-control.ts';
-import type { FragmentAnswer, FragmentRequest, Queryable, QueryControl, StepReach } from '../queryable.ts';
+import type {
+  BeginSum,
+  FragmentRange,
+  FragmentRequest,
+  FragmentSum,
+  Queryable,
+  QueryControl,
+  StepReach,
+} from '../queryable.ts';
 import { decodeCensus } from './census.ts';
 import { aggregateFragment, type SeriesSelector } from './evaluate-fragment.ts';
 import { decodeNamingFragment } from './fragment-frame.ts';
@@ -28,6 +35,7 @@ export interface CoordinatorOptions {
   readonly ask: NonNullable<Queryable['fragments']>;
   /** Selects united series from all nodes. */
   readonly select: Queryable['select'];
+  readonly noteFallback: NonNullable<Queryable['noteFallback']>;
   readonly replicaLabels: ReplicaLabels;
   readonly tenants: Tenants;
   readonly censuses: Hints<CensusTask>;
@@ -41,6 +49,30 @@ interface Choice {
   readonly reach: StepReach;
 }
 
+/** Passes on the fragments of a request with a task, and keeps the labels that come with them. */
+class NamingSum<Sum extends FragmentSum> implements FragmentSum {
+  readonly named = new Map<string, Labels>();
+  readonly range: FragmentRange;
+  readonly inner: Sum;
+  readonly #namedCountMax: number;
+
+  /** With more than `namedCountMax` labels, the sum is of no use. */
+  constructor(range: FragmentRange, inner: Sum, namedCountMax = Infinity) {
+    this.range = range;
+    this.inner = inner;
+    this.#namedCountMax = namedCountMax;
+  }
+
+  add(bytes: Uint8Array): void {
+    const { named, frame } = decodeNamingFragment(bytes);
+    for (const labels of named) this.named.set(labels.key(), labels);
+    if (this.named.size <= this.#namedCountMax) this.inner.add(frame);
+  }
+}
+
+const isDeclinedFor = (tried: Tried<unknown>, reason: string): boolean =>
+  tried.kind === 'declined' && tried.fallback.reason === reason;
+
 export class FragmentCoordinator {
   readonly #options: CoordinatorOptions;
 
@@ -49,90 +81,103 @@ export class FragmentCoordinator {
   }
 
   /** As Queryable.fragments. */
-  async fragments(
+  async fragments<Sum extends FragmentSum>(
     { encoded, matchers, reach }: FragmentRequest,
+    begin: BeginSum<Sum>,
     control: QueryControl,
-  ): Promise<FragmentAnswer | undefined> {
+  ): Promise<Tried<Sum>> {
     const { replicaLabels, tenants, censuses } = this.#options;
     const request = { ...decodeFragmentRequest(encoded), replicaLabels: replicaLabels.furtherNames, tenants, matchers };
     const known = censuses.get(keyOf(request));
-    const whole = known ? 'scattered' : await this.#aggregateAll(request, reach, control);
-    if (whole !== 'scattered') return whole;
-    const choice =
-      (known === 'list' ? undefined : await this.#choose(request, 'summary', reach, control)) ??
-      (await this.#choose(request, 'list', reach, control));
-    return choice && this.#aggregateLeads(request, choice, control);
+    if (!known) {
+      const counted = new CountedControl(control);
+      const tried = await this.#aggregateAll(request, reach, begin, counted);
+      if (!isDeclinedFor(tried, 'scattered')) return tried;
+      counted.giveBack();
+    }
+    let choice = await this.#choose(request, known ?? 'summary', reach, control);
+    if (known !== 'list' && isDeclinedFor(choice, 'scattered'))
+      choice = await this.#choose(request, 'list', reach, control);
+    return choice.kind === 'done' ? this.#aggregateLeads(request, choice.value, begin, control) : choice;
   }
 
   /** Enough if all series are plain floats, or all are histograms. */
-  async #aggregateAll(
+  async #aggregateAll<Sum extends FragmentSum>(
     request: Asked,
     reach: StepReach,
+    begin: BeginSum<Sum>,
     control: QueryControl,
-  ): Promise<FragmentAnswer | 'scattered' | undefined> {
-    const counted = new CountedControl(control);
-    try {
-      const answer = await this.#ask({ ...request, task: 'alike' }, reach, counted);
-      if (!answer) return undefined;
-      const { frames, named: variants } = opened(answer);
-      if (new Set(variants.map((variant) => variant.key())).size <= 1) return { ...answer, frames };
-    } catch (error) {
-      // Members of release 0.2.0 aggregate plain floats only.
-      if (hasCode(error, 'READ_FORMAT_UNKNOWN')) return this.#ask(request, reach, control);
-      if (!hasCode(error, 'READ_SCATTERED')) throw error;
-    }
-    counted.giveBack();
-    return 'scattered';
+  ): Promise<Tried<Sum>> {
+    const beginAlike: BeginSum<NamingSum<Sum>> = (range, memory) => new NamingSum(range, begin(range, memory), 1);
+    const tried = await this.#ask({ ...request, task: 'alike' }, reach, beginAlike, control);
+    if (tried.kind === 'done')
+      return tried.value.named.size <= 1 ? { kind: 'done', value: tried.value.inner } : this.#scattered();
+    // Members of release 0.2.0 aggregate plain floats only.
+    return isDeclinedFor(tried, 'old_member') ? this.#ask(request, reach, begin, control) : tried;
   }
 
-  #ask(request: Asked, reach: StepReach, control: QueryControl): Promise<FragmentAnswer | undefined> {
+  #scattered(): Tried<never> {
+    this.#options.noteFallback({ reason: 'scattered' });
+    return declined({ reason: 'scattered' });
+  }
+
+  #ask<Sum extends FragmentSum>(
+    request: Asked,
+    reach: StepReach,
+    begin: BeginSum<Sum>,
+    control: QueryControl,
+  ): Promise<Tried<Sum>> {
     const format = request.task === undefined ? undefined : 'census';
-    return this.#options.ask(
-      { encoded: encodeFragmentRequest(request), matchers: request.matchers, reach, format },
-      control,
-    );
+    const encoded = encodeFragmentRequest(request);
+    return this.#options.ask({ encoded, matchers: request.matchers, reach, format }, begin, control);
   }
 
-  async #choose(
-    request: Asked,
-    task: CensusTask,
-    reach: StepReach,
-    control: QueryControl,
-  ): Promise<Choice | undefined> {
+  /** It is declined as `scattered` if this census does not show the leads. */
+  async #choose(request: Asked, task: CensusTask, reach: StepReach, control: QueryControl): Promise<Tried<Choice>> {
     const { replicaLabels, censuses } = this.#options;
     // Which samples of a pair count depends on their neighbours.
     const wider = { ...reach, beforeMs: reach.beforeMs + neighbourMs, afterMs: reach.afterMs + neighbourMs };
     const counted = new CountedControl(control);
+    const check = (): void => control.check();
+    const beginCensus = (range: FragmentRange, memory: QueryControl) => {
+      const byNode: ReturnType<typeof decodeCensus>[] = [];
+      const add = (frame: Uint8Array): void => {
+        memory.addBytes(choosingBytes * frame.length);
+        byNode.push(decodeCensus(frame, check));
+      };
+      return { range, byNode, add };
+    };
     try {
-      const answer = await this.#ask({ ...request, task }, wider, counted);
-      if (!answer) return undefined;
-      for (const { length } of answer.frames) counted.addBytes(choosingBytes * length);
-      const check = (): void => control.check();
-      const cohorts = answer.frames.flatMap((frame) => decodeCensus(frame, check));
+      const tried = await this.#ask({ ...request, task }, wider, beginCensus, counted);
+      if (tried.kind === 'declined') return tried;
+      const [cohorts, { fromMs, toMs }] = [tried.value.byNode.flat(), tried.value.range];
       const forAll = leadsOfSummaries(cohorts, replicaLabels, check);
       const isPlain = cohorts.every(({ variant }) => variant.size === 0);
       censuses.set(keyOf(request), isPlain ? undefined : forAll ? 'summary' : 'list');
       const leads = forAll ?? (task === 'list' ? leadsOfLists(cohorts, replicaLabels, check) : undefined);
-      const { first, end } = stepsWithin(wider, answer.fromMs, answer.toMs);
+      const { first, end } = stepsWithin(wider, fromMs, toMs);
       const steps = { startMs: reach.startMs + first * reach.stepMs, stepsCount: end - first };
-      return leads && first < end ? { leads, reach: { ...reach, ...steps } } : undefined;
+      return leads && first < end
+        ? { kind: 'done', value: { leads, reach: { ...reach, ...steps } } }
+        : this.#scattered();
     } finally {
       counted.giveBack();
     }
   }
 
-  async #aggregateLeads(
+  async #aggregateLeads<Sum extends FragmentSum>(
     request: Asked,
     { leads, reach }: Choice,
+    begin: BeginSum<Sum>,
     control: QueryControl,
-  ): Promise<FragmentAnswer | undefined> {
-    const answer = await this.#ask({ ...request, task: leads }, reach, control);
-    if (!answer) return undefined;
-    const { frames, named: leadless } = opened(answer);
-    if (leadless.length > 0) {
-      frames.push(await aggregateFragment(request, answer, this.#only(leadless), unreported(control)));
-    }
-    return { ...answer, frames };
+  ): Promise<Tried<Sum>> {
+    const beginLeads: BeginSum<NamingSum<Sum>> = (range, memory) => new NamingSum(range, begin(range, memory));
+    const tried = await this.#ask({ ...request, task: leads }, reach, beginLeads, control);
+    if (tried.kind === 'declined') return tried;
+    const { named: leadless, range, inner } = tried.value;
+    if (leadless.size > 0)
+      inner.add(await aggregateFragment(request, range, this.#only([...leadless.values()]), unreported(control)));
+    return { kind: 'done', value: inner };
   }
 
   /** Selects these series and no others. */
@@ -145,11 +190,6 @@ export class FragmentCoordinator {
       return selection?.series.filter(({ labels }) => keys.has(labels.key())) ?? [];
     };
   }
-}
-
-function opened({ frames }: FragmentAnswer): { readonly frames: Uint8Array[]; readonly named: readonly Labels[] } {
-  const answers = frames.map(decodeNamingFragment);
-  return { frames: answers.map(({ frame }) => frame), named: answers.flatMap(({ named }) => named) };
 }
 
 function keyOf({ query, positionStart, positionEnd }: EvaluationRequest): string {

@@ -8,7 +8,7 @@ import { MemoryQueryable } from '../memory-queryable.ts';
 import { LimitedQueryControl } from '../query-control.ts';
 import type { FragmentRequest, Queryable } from '../queryable.ts';
 import { evaluateFragment } from './evaluate-fragment.ts';
-import { shareOf } from '../../../test/fixtures/promql/share.ts';
+import { playedFragments, shareOf } from '../../../test/fixtures/promql/share.ts';
 
 const seriesCount = 20;
 const timeMs = 1_000_000;
@@ -26,10 +26,7 @@ function storage(): MemoryQueryable {
 async function requestOf(text: string): Promise<FragmentRequest> {
   let asked: FragmentRequest | undefined;
   const queryable: Queryable = Object.assign(storage(), {
-    fragments: async (request: FragmentRequest) => {
-      asked = request;
-      return undefined;
-    },
+    fragments: playedFragments((request) => void (asked = request)),
   });
   await new PromqlEngine().instantQuery({ text, timeMs }, queryable, new LimitedQueryControl());
   assert(asked, text);

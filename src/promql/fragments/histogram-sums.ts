@@ -17,7 +17,7 @@ import type { SourcedSeries, VectorOperator } from '../operators/operator.ts';
 import { stepEntryBytes, unpackHistograms } from '../operators/histogram-steps.ts';
 import { stepsIn } from '../operators/runs.ts';
 import type { QueryControl } from '../queryable.ts';
-import { columnsCount, firstOf, mergePartials, type PartialSeries, PartialsOperator } from './partials.ts';
+import { columnsCount, firstOf, type MergedPartials, PartialsOperator } from './partials.ts';
 import type { PushableAggregation } from './pushable.ts';
 
 /** The sum of some histograms of one group at one step. */
@@ -168,17 +168,17 @@ export class HistogramSums {
   }
 }
 
-/** The result of `sum` or `avg`. `floats`: the states of each fragment, which this changes. */
+/** The result of `sum` or `avg`. It adds the groups to `floats`. */
 export function withHistograms(
   operator: 'sum' | 'avg',
-  floats: readonly (readonly PartialSeries[])[],
+  floats: MergedPartials,
   groups: readonly HistogramGroup[],
   control: QueryControl,
 ): VectorOperator<SourcedSeries> {
   // A state without values gives each group its place among those of floats.
   const columns = Array.from({ length: columnsCount(operator) }, () => new Float64Array(0));
-  const empty = groups.map(({ labels, first }) => ({ labels, first, runs: [], columns }));
-  const states = mergePartials(operator, [...floats, empty], control);
+  floats.add(groups.map(({ labels, first }) => ({ labels, first, runs: [], columns })));
+  const states = floats.series();
   const partialsOf = new Map(groups.map(({ labels, partials }) => [labels.key(), partials]));
   const resultOf = ({ histogram, termsCount }: HistogramPartial): FloatHistogram =>
     operator === 'avg' ? withoutEmptyBuckets(divide(histogram, termsCount)) : histogram;

@@ -6,7 +6,7 @@ import { hasCode } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import type { PartialOperator } from '../operators/aggregation.ts';
 import { Row } from '../operators/operator.ts';
-import { mergePartials, type PartialSeries, PartialsOperator } from './partials.ts';
+import { MergedPartials, type PartialSeries, PartialsOperator } from './partials.ts';
 import { FoldAccumulator } from '../operators/accumulators.ts';
 import { folds } from '../operators/folds.ts';
 import { LimitedQueryControl } from '../query-control.ts';
@@ -22,6 +22,16 @@ interface Shared {
 
 const shared = (value: fc.Arbitrary<number>): fc.Arbitrary<Shared[]> =>
   fc.array(fc.record({ value, share: fc.nat(sharesMax - 1) }), { minLength: 1, maxLength: 40 });
+
+function mergePartials(
+  operator: PartialOperator,
+  fragments: readonly (readonly PartialSeries[])[],
+  limits: LimitedQueryControl,
+): PartialSeries[] {
+  const merged = new MergedPartials(operator, limits);
+  for (const fragment of fragments) merged.add(fragment);
+  return merged.series();
+}
 
 function rowOf(value: number): Row {
   const row = new Row(1);
@@ -154,4 +164,21 @@ test('groups are in the order of their first series, which may be in any share',
       ['c', '3', 1],
     ],
   );
+});
+
+test('the memory of a sum does not grow with the number of its fragments', () => {
+  const state = (): PartialSeries => ({
+    labels: Labels.empty,
+    first: Labels.empty,
+    runs: [0, 1000],
+    columns: [new Float64Array(1000).fill(1), new Float64Array(1000)],
+  });
+  const fragments = Array.from({ length: 30 }, () => [state()]);
+  assert.equal(
+    mergePartials('sum', fragments, new LimitedQueryControl({ bytesMax: 17_000 }))[0]?.columns[0]?.[999],
+    30,
+  );
+  assert.throws(() => mergePartials('sum', [[state()]], new LimitedQueryControl({ bytesMax: 15_000 })), {
+    code: 'QUERY_TOO_MUCH_MEMORY',
+  });
 });

@@ -45,30 +45,41 @@ export function columnsCount(operator: PartialOperator | 'topk' | 'bottomk'): nu
   }
 }
 
-/** Merges groups with equal labels, and sorts all by their first series. Changes the states. */
-export function mergePartials(
-  operator: PartialOperator,
-  fragments: Iterable<readonly PartialSeries[]>,
-  control: QueryControl,
-): PartialSeries[] {
-  const work = new WorkMeter(control);
-  const byKey = new Map<string, PartialSeries>();
-  for (const fragment of fragments) {
+export const stateBytes = ({ runs, columns }: PartialState): number =>
+  runsBytes(runs) + 8 * stepsCountOf(runs) * columns.length;
+
+/** Merges groups with equal labels, and counts the memory of the result. */
+export class MergedPartials {
+  readonly #operator: PartialOperator;
+  readonly #control: QueryControl;
+  readonly #work: WorkMeter;
+  readonly #byKey = new Map<string, PartialSeries>();
+
+  constructor(operator: PartialOperator, control: QueryControl) {
+    this.#operator = operator;
+    this.#control = control;
+    this.#work = new WorkMeter(control);
+  }
+
+  /** Keeps and changes the states. */
+  add(fragment: readonly PartialSeries[]): void {
     for (const addition of fragment) {
-      work.addSeries(addition.columns[0]?.length);
-      demandFinite(operator, addition);
+      this.#work.addSeries(addition.columns[0]?.length);
+      demandFinite(this.#operator, addition);
       const key = addition.labels.key();
-      const held = byKey.get(key);
-      if (!held) {
-        byKey.set(key, addition);
-        continue;
-      }
-      const state = addState(operator, held, addition);
-      demandFinite(operator, state);
-      byKey.set(key, { labels: held.labels, first: firstOf(held, addition), runs: state.runs, columns: state.columns });
+      const held = this.#byKey.get(key);
+      const { runs, columns } = held ? addState(this.#operator, held, addition) : addition;
+      const merged = { labels: (held ?? addition).labels, first: firstOf(held ?? addition, addition), runs, columns };
+      if (held) demandFinite(this.#operator, merged);
+      if (runs !== held?.runs) this.#control.addBytes(stateBytes(merged) - (held ? stateBytes(held) : 0));
+      this.#byKey.set(key, merged);
     }
   }
-  return sortByFirst([...byKey.values()], control);
+
+  /** In the order of their first series. */
+  series(): PartialSeries[] {
+    return sortByFirst([...this.#byKey.values()], this.#control);
+  }
 }
 
 /** Joins states over consecutive stretches of steps to states over all steps of a fragment. */

@@ -1,42 +1,21 @@
 // Sends aggregations to the nodes that hold the series, and joins their answers. Each round of answers has some consecutive steps. If
-// anything is wrong with one answer, its round is dropped, and the engine reads samples for the steps that were asked for.
-import { AssertionFailure, present, TimbalaError } from '../../base/index.ts';
-import type { PlacedAnnotation } from '../annotations.ts';
-import { buildVector } from '../operators/build.ts';
-import type { BuildContext } from '../operators/build-context.ts';
-import { evaluateScalar } from '../operators/build-scalar.ts';
-import type { SourcedSeries, VectorOperator } from '../operators/operator.ts';
+// anything is wrong with one answer, the sum of its round is dropped, and the engine reads samples for the steps that were asked for.
+import { present } from '../../base/index.ts';
+import { fallbackOf } from '../../model/index.ts';
 import type { Evaluation } from '../operators/evaluation.ts';
-import { selectK } from '../operators/select-k.ts';
 import type { Grid } from '../plan/grid.ts';
 import { type AggregationNode, mapChildren, type PlanNode } from '../plan/plan-node.ts';
 import type { Plan, TimedQuery } from '../plan/planner.ts';
-import { CountedControl } from '../query-control.ts';
-import type { FragmentAnswer, SampleSource, StepReach } from '../queryable.ts';
-import { candidatesOf, demandUntied } from './candidates.ts';
-import { decodeFragment, type Fragment } from './fragment-frame.ts';
-import { encodeFragmentRequest } from './fragment-request.ts';
-import { fromColumns } from './histogram-columns.ts';
-import { HistogramSums, withHistograms } from './histogram-sums.ts';
-import { columnsCount, mergePartials, PartialsOperator } from './partials.ts';
-import { findPushable, type Pushable, stepsWithin } from './pushable.ts';
 import { selectorBelow } from '../plan/selector-below.ts';
-import { isFolding } from './sourced-input.ts';
+import { CountedControl } from '../query-control.ts';
+import type { BeginSum, SampleSource, StepReach } from '../queryable.ts';
+import { AggregationSum, type AnsweredPart } from './aggregation-sum.ts';
+import { encodeFragmentRequest } from './fragment-request.ts';
+import { findPushable, type Pushable } from './pushable.ts';
 
 /** The steps that other nodes have not evaluated, as an aggregation of their own. The engine evaluates them from samples. */
 export interface RemainingPart extends Pushable {
   readonly firstStep: number;
-}
-
-/** Consecutive steps that other nodes have evaluated. */
-interface AnsweredPart {
-  readonly firstStep: number;
-  readonly stepsCount: number;
-  /** The result at the steps from `firstStep` on. */
-  readonly operator: VectorOperator<SourcedSeries>;
-  readonly annotations: readonly PlacedAnnotation[];
-  readonly seriesLoadedCount: number;
-  readonly hasHistograms: boolean;
 }
 
 export interface PushedAggregation {
@@ -153,89 +132,19 @@ async function pushOne(
       reach: whole,
       replicaLabels: [],
     });
-    const answer = await queryable.fragments?.({ encoded, matchers: selector.matchers, reach }, counted);
-    return answer && unite(whole, pushable, answer, { ...evaluation, control: counted });
+    const begin: BeginSum<AggregationSum> = (range, memory) =>
+      new AggregationSum(whole, pushable, range, { ...evaluation, control: memory });
+    const tried = await queryable.fragments?.({ encoded, matchers: selector.matchers, reach }, begin, counted);
+    const part = tried?.kind === 'done' ? tried.value.finish() : undefined;
+    if (part) return part;
   } catch (error) {
     // If the query itself is wrong, reading the samples gives the right error.
-    if (!(error instanceof TimbalaError) || error.code === 'ASSERTION_FAILED') throw error;
-    counted.giveBack();
-    return undefined;
+    const fallback = fallbackOf(error);
+    control.check();
+    queryable.noteFallback?.(fallback);
   }
-}
-
-function unite(
-  whole: StepReach,
-  pushable: Pushable,
-  answer: FragmentAnswer,
-  evaluation: Evaluation,
-): AnsweredPart | undefined {
-  const { aggregation, grid, reach } = pushable;
-  const { first, end } = stepsWithin(reach, answer.fromMs, answer.toMs);
-  if (first === end) return undefined;
-  const firstStep = first + (reach.startMs - whole.startMs) / reach.stepMs;
-  const expected = { firstStep, stepsCount: end - first, columnsCount: columnsCount(aggregation.operator) };
-  const fragments = answer.frames.map((frame) => decodeFragment(frame, expected, evaluation.control));
-  demandSameNames(fragments);
-  const operator = uniteSeries(pushable, fragments, grid.slice(first, end), evaluation);
-  for (const { samplesLoadedCount } of fragments) {
-    evaluation.stats.samplesLoadedCount += samplesLoadedCount;
-    evaluation.control.countRead?.(samplesLoadedCount);
-  }
-  return {
-    firstStep: first,
-    stepsCount: end - first,
-    operator,
-    annotations: fragments.flatMap(({ annotations }) => annotations),
-    seriesLoadedCount: fragments.reduce((count, { seriesLoadedCount }) => count + seriesLoadedCount, 0),
-    hasHistograms: fragments.some(({ histograms }) => histograms),
-  };
-}
-
-function demandSameNames(fragments: readonly Fragment[]): void {
-  const taken = new Set(
-    fragments.filter(({ seriesLoadedCount }) => seriesLoadedCount > 0).map(({ namesTaken }) => namesTaken),
-  );
-  if (taken.size > 1) {
-    throw new TimbalaError('PARTIAL_INEXACT', 'series of several metrics may be equal without their names');
-  }
-}
-
-function uniteSeries(
-  { aggregation }: Pushable,
-  fragments: readonly Fragment[],
-  grid: Grid,
-  evaluation: Evaluation,
-): VectorOperator<SourcedSeries> {
-  const { operator } = aggregation;
-  const { control } = evaluation;
-  const partials = fragments.map(({ series }) => series);
-  const histograms = fragments.flatMap((fragment) => fragment.histograms ?? []);
-  if (histograms.length > 0 && (operator === 'sum' || operator === 'avg')) {
-    const sums = new HistogramSums(control);
-    for (const each of histograms) {
-      control.check();
-      sums.add(fromColumns(each));
-    }
-    return withHistograms(operator, partials, sums.groups(), control);
-  }
-  if (isFolding(operator)) return new PartialsOperator(operator, mergePartials(operator, partials, control));
-  const candidates = candidatesOf(partials, control);
-  const limits = evaluateScalar(present(aggregation.parameter, 'parameter'), grid, withoutSeries(evaluation));
-  demandUntied(aggregation, candidates, limits, control);
-  return selectK({ ...aggregation, operator }, candidates, limits, evaluation);
-}
-
-/** A context for scalars that need no series. The parameters of such aggregations are always of this kind. */
-function withoutSeries(evaluation: Evaluation): BuildContext {
-  return {
-    text: '',
-    evaluation,
-    pushed: new Map(),
-    buildVector,
-    selectionOf: () => {
-      throw new AssertionFailure('a parameter that asks series is not pushed down');
-    },
-  };
+  counted.giveBack();
+  return undefined;
 }
 
 /** Copies the nodes of the plan, because each part selects another time range. */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels } from '../../model/index.ts';
 import { PromqlEngine } from '../engine.ts';
-import { mergePartials } from '../fragments/partials.ts';
+import { MergedPartials } from '../fragments/partials.ts';
 import { MemoryQueryable } from '../memory-queryable.ts';
 import { ReplicaLabels } from '../pairs/replica-labels.ts';
 import { LimitedQueryControl } from '../query-control.ts';
@@ -33,7 +33,7 @@ const loops: Readonly<Record<string, () => unknown>> = {
   matching: () =>
     matchGroups(series, series, { cardinality: 'one-to-one', on: false, labels: [], include: [] }, control),
   'finding pairs': () => new ReplicaLabels().group(series, control),
-  'merging fragments': () => mergePartials('group', [states], control),
+  'merging fragments': () => new MergedPartials('group', control).add(states),
 };
 
 for (const [name, loop] of Object.entries(loops)) {

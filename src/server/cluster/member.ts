@@ -28,8 +28,8 @@ import {
   type PeerIdentity,
   type Place,
   Placement,
-  type ReadOptions,
-  type ReadSelection,
+  type AskedRead,
+  PinnedSurvey,
   type ReadStream,
   type RepairFailure,
   type RoomForecast,
@@ -380,8 +380,13 @@ export class ClusterMember {
   }
 
   /** Part of ClusterReads. Throws CLUSTER_NOT_JOINED. */
-  openRead(selection: ReadSelection, options: ReadOptions): ReadStream {
-    return this.#joinedNode().openRead(selection, options);
+  openRead(asked: AskedRead, deadlineMs: number): ReadStream {
+    return this.#joinedNode().reader.open(asked, deadlineMs);
+  }
+
+  /** Part of ClusterReads. */
+  newPin(): PinnedSurvey {
+    return new PinnedSurvey();
   }
 
   /** Part of ClusterReads: the owners of a partition. Throws CLUSTER_NOT_JOINED. */
@@ -394,8 +399,9 @@ export class ClusterMember {
     this.#node?.suspectOwn();
   }
 
-  ownShare(): number | undefined {
-    return this.#node?.reader.ownShare();
+  /** Undefined until the node has found its cluster. */
+  get reader(): ClusterNode['reader'] | undefined {
+    return this.#node?.reader;
   }
 
   /** Resolves when the delete is on the disks of two active members. Throws CLUSTER_NOT_JOINED, DELETE_UNAVAILABLE. */

@@ -2,6 +2,7 @@
 // made from the name of its counter: `marksCleared` of repair becomes timbala_cluster_repair_marks_cleared_total, and
 // `…Ms` becomes seconds. The tables below hold the help texts; a counter without one does not compile.
 import { secondMs } from '../../base/index.ts';
+import { type FallbackReason, fallbackSorts } from '../../model/index.ts';
 import type {
   ClusterCounters,
   ClusterStatus,
@@ -169,10 +170,19 @@ export function clusterFamilies(collected: ClusterCollected): MetricFamily[] {
   ];
 }
 
-function protocolFamilies({ write, read, repair, fill, drop }: ClusterCounters): MetricFamily[] {
+const countedReasons = (Object.keys(fallbackSorts) as FallbackReason[]).filter(
+  (each) => fallbackSorts[each] !== 'choice',
+);
+
+function protocolFamilies({ write, read, fallbacks, repair, fill, drop }: ClusterCounters): MetricFamily[] {
   return [
     ...familiesOf(counterRows('timbala_cluster_writes', writeHelps), [write]),
     ...familiesOf(counterRows('timbala_cluster_read', readHelps), [read]),
+    family(
+      'timbala_cluster_read_fallbacks_total',
+      'Reads that began again, and aggregations that other nodes did not evaluate after all, by reason.',
+      countedReasons.map((reason) => [fallbacks[reason] ?? 0, 'reason', reason] as const),
+    ),
     ...familiesOf(counterRows('timbala_cluster_repair', repairHelps), [repair]),
     ...familiesOf(counterRows('timbala_cluster', fillHelps), [fill]),
     ...familiesOf(counterRows('timbala_cluster', dropHelps), [drop]),

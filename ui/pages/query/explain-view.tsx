@@ -10,7 +10,7 @@ import { badgeOf } from '../../parts/results/runs.ts';
 import { SeriesName } from '../../parts/series-name.tsx';
 import { barOf, Way } from '../../parts/way.tsx';
 import type { Span } from '../../parts/way-rows.ts';
-import { type Pairing, type Part, partRows, type Unmatched } from './explained.ts';
+import { type Pairing, type Part, partRows, type Read, readSentence, type Unmatched } from './explained.ts';
 import type { ViewProps } from './view-props.ts';
 
 interface Explained {
@@ -20,11 +20,13 @@ interface Explained {
   readonly parts: readonly Part[];
   /** Until the series were found. */
   readonly selectTime: number;
+  /** A single node has none. */
+  readonly reads: readonly Read[];
   readonly spans: readonly Span[];
 }
 
 interface Answer {
-  readonly explain?: { readonly selectTime: number; readonly parts: readonly Part[] };
+  readonly explain?: { readonly selectTime: number; readonly parts: readonly Part[]; readonly reads?: readonly Read[] };
 }
 
 const randomHex = (length: number): string =>
@@ -36,7 +38,7 @@ async function explain(
   range: { readonly start: number; readonly end: number; readonly step: number },
   signal: AbortSignal,
 ): Promise<Explained> {
-  const none = { expression, badge, failure: undefined, parts: [], selectTime: 0, spans: [] };
+  const none = { expression, badge, failure: undefined, parts: [], selectTime: 0, reads: [], spans: [] };
   const traceId = randomHex(16);
   try {
     // All is evaluated, and one series is sent: the result is shown by the other views.
@@ -72,7 +74,7 @@ export default function ExplainView({ state: { expressions, rangeS, endMs, stepS
 }
 
 function Explanation({ explained }: { readonly explained: Explained }) {
-  const { badge, expression, failure, parts, selectTime, spans } = explained;
+  const { badge, expression, failure, parts, selectTime, reads, spans } = explained;
   if (failure) return <FailureNotice failure={failure} />;
   const rows = partRows(parts);
   const longestS = Math.max(0, ...parts.map(({ totalTime }) => totalTime));
@@ -137,9 +139,26 @@ function Explanation({ explained }: { readonly explained: Explained }) {
           </table>
         </div>
       )}
+      <Reads reads={reads} />
       <h3>Trace of the request</h3>
       <Way spans={spans} />
     </div>
+  );
+}
+
+function Reads({ reads }: Pick<Explained, 'reads'>) {
+  if (reads.length === 0) return null;
+  return (
+    <>
+      <h3>Reads of the cluster</h3>
+      <ol>
+        {reads.map((read) => (
+          <li key={readSentence(read)} title={read.detail}>
+            {readSentence(read)}
+          </li>
+        ))}
+      </ol>
+    </>
   );
 }
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { dayMs, hourMs } from '../../base/index.ts';
-import { sharesOf } from './shares.ts';
+import { splitsOf } from './splits.ts';
 
 const timesCount = 8;
 const partitionsCount = 8;
@@ -30,7 +30,7 @@ const segment = fc
 test('all of a plan is in some share, what is shared is read by the asking node too, and its own share is left out', () => {
   fc.assert(
     fc.property(fc.array(segment, { maxLength: 3 }), fc.array(segment, { maxLength: 3 }), (own, theirs) => {
-      const shares = sharesOf(
+      const shares = splitsOf(
         new Map([
           ['self', own],
           ['other', theirs],
@@ -40,8 +40,8 @@ test('all of a plan is in some share, what is shared is read by the asking node 
         dayMs,
       );
       assert(shares.every(({ from, segments }) => from === 'other' && segments.length > 0));
-      const of = (isShared: boolean): string[] =>
-        shares.filter((share) => share.isShared === isShared).flatMap(({ segments }) => cellsOf(segments));
+      const of = (overlapsOwn: boolean): string[] =>
+        shares.filter((share) => share.overlapsOwn === overlapsOwn).flatMap(({ segments }) => cellsOf(segments));
       assert.deepEqual([...new Set([...of(true), ...of(false)])].sort(), [...new Set(cellsOf(theirs))].sort());
       const ownCells = new Set(cellsOf(own));
       assert(of(true).every((cell) => ownCells.has(cell)));
@@ -55,7 +55,7 @@ test('where segments begin and end alike nothing is asked for twice', () => {
     { fromMs: 4, toMs: 7, partitions: Uint8Array.of(bits[1]) },
   ];
   const own = cut([0b0111, 0b0001]);
-  const shares = sharesOf(
+  const shares = splitsOf(
     new Map([
       ['self', own],
       ['other', cut([0b1100, 0b0001])],
@@ -65,14 +65,14 @@ test('where segments begin and end alike nothing is asked for twice', () => {
     dayMs,
   );
   assert.deepEqual(shares, [
-    { from: 'other', segments: [{ fromMs: 0, toMs: 3, partitions: Uint8Array.of(0b1000) }], isShared: false },
+    { from: 'other', segments: [{ fromMs: 0, toMs: 3, partitions: Uint8Array.of(0b1000) }], overlapsOwn: false },
     {
       from: 'other',
       segments: [
         { fromMs: 0, toMs: 3, partitions: Uint8Array.of(0b0100) },
         { fromMs: 4, toMs: 7, partitions: Uint8Array.of(0b0001) },
       ],
-      isShared: true,
+      overlapsOwn: true,
     },
   ]);
 });
@@ -83,9 +83,9 @@ test('a short read asks each node once, and waits for the own share only if they
       fc.array(segment, { maxLength: 3 }),
       fc.array(segment, { minLength: 1, maxLength: 3 }),
       (own, segments) => {
-        const isShared = cellsOf(segments).some((cell) => cellsOf(own).includes(cell));
-        const shares = sharesOf(new Map([['other', segments]]), 'self', own, hourMs);
-        assert.deepEqual(shares, [{ from: 'other', segments, isShared }]);
+        const overlapsOwn = cellsOf(segments).some((cell) => cellsOf(own).includes(cell));
+        const shares = splitsOf(new Map([['other', segments]]), 'self', own, hourMs);
+        assert.deepEqual(shares, [{ from: 'other', segments, overlapsOwn }]);
       },
     ),
   );

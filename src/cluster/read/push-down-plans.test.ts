@@ -5,8 +5,8 @@ import fc from 'fast-check';
 import type { StepReach } from '../../promql/index.ts';
 import type { NodeName } from '../contracts.ts';
 import { partitionsIn } from './bitmaps.ts';
-import { mayBeServedAlone, planAlone } from './plan-alone.ts';
 import type { HeardMarks, PlanInput } from './plan-input.ts';
+import { PushDownPlans } from './push-down-plans.ts';
 
 const partitionsCount = 8;
 const names = ['a', 'b', 'c', 'd', 'e'];
@@ -46,7 +46,7 @@ function input(heard: Record<string, HeardMarks>): PlanInput {
     rank: () => 0,
     maySpare: false,
     unsparable: new Set(),
-    suspects: new Set(),
+    avoided: new Set(),
   };
 }
 
@@ -57,7 +57,9 @@ const everyone = (change: Record<string, HeardMarks> = {}): Record<string, Heard
 
 /** By node its partitions, and the range in windows. */
 function planned(of: PlanInput): string {
-  const { sources, selection: narrowed } = planAlone(of, selection, reach);
+  const plan = new PushDownPlans().planStretch(of, selection, reach);
+  if (!plan) return 'none';
+  const { sources, selection: narrowed } = plan;
   const shares = [...sources].map(([name, [segment]]) => `${name}: ${[...partitionsIn(segment?.partitions ?? none8)]}`);
   return [
     ...shares.sort(),
@@ -77,8 +79,8 @@ test('an owner that was not heard serves nothing', () => {
 
 test('an owner that failed lately serves only what no other could', () => {
   const others = 'a: 0,5, c: 1,2,6,7, d: 3, e: 4, 0 to ';
-  assert.ok(planned({ ...input(everyone()), suspects: new Set(['b']) }).startsWith(others));
-  assert.match(planned({ ...input({ b: none, d: none, e: none }), suspects: new Set(['b']) }), /^b: 0,.*d: 1,/);
+  assert.ok(planned({ ...input(everyone()), avoided: new Set(['b']) }).startsWith(others));
+  assert.match(planned({ ...input({ b: none, d: none, e: none }), avoided: new Set(['b']) }), /^b: 0,.*d: 1,/);
 });
 
 test('a stretch ends before the window that somebody marks, and begins behind it', () => {
@@ -100,19 +102,13 @@ test('an owner that the marks of a window list serves it, where it is the same o
   assert.match(planned(input(apart)), /^a: 5, b: 0,1,6, .*, 0 to 5$/);
 });
 
-test('nothing is shared where no stretch is as long as a step, or few steps are in the longest', () => {
+test('nothing is pushed down where no stretch is as long as a step, or few steps are in the longest', () => {
   const never = everyone({ b: marksOf([{ window: undefined, partition: 3, listed: [] }]) });
-  assert.throws(() => planned(input(never)), { code: 'READ_NOT_ALONE' });
+  assert.equal(planned(input(never)), 'none');
   const often = everyone({
     e: marksOf([2, 4, 6, 8].map((window) => ({ window, partition: 0, listed: [] }))),
   });
-  assert.throws(() => planned(input(often)), { code: 'READ_NOT_ALONE' });
-});
-
-test('steps that reach into the window of now are not worth asking for', () => {
-  assert.equal(mayBeServedAlone(reach, 2 * windowMs), true);
-  assert.equal(mayBeServedAlone(reach, 2 * windowMs - 1), false);
-  assert.equal(mayBeServedAlone({ ...reach, afterMs: -windowMs }, 2 * windowMs - 1), true);
+  assert.equal(planned(input(often)), 'none');
 });
 
 test('whatever is marked, every partition is asked of exactly one node, which serves all of the stretch alone', () => {
@@ -126,12 +122,8 @@ test('whatever is marked, every partition is asked of exactly one node, which se
     fc.property(told, fc.subarray(names, { minLength: 3 }), (marks, heardNames) => {
       const all = new Map(marks.map(([name, list]) => [name, marksOf(list)]));
       const of = input(Object.fromEntries(heardNames.map((name) => [name, all.get(name) ?? none])));
-      let plan;
-      try {
-        plan = planAlone(of, selection, reach);
-      } catch {
-        return;
-      }
+      const plan = new PushDownPlans().planStretch(of, selection, reach);
+      if (!plan) return;
       const range = plan.selection ?? selection;
       const served = [...plan.sources].flatMap(([name, segments]) =>
         segments.flatMap(({ partitions }) => [...partitionsIn(partitions)].map((partition) => ({ name, partition }))),

@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { windowMs } from '../../base/index.ts';
+import type { Fallback } from '../../model/index.ts';
+import type { ClusterRequest } from './request.ts';
+import { afterPlan, afterSetback, chooseSurvey, type NextStep, noAttempts, refusalOf } from './steps.ts';
+
+const reach = { startMs: windowMs, stepMs: windowMs, stepsCount: 9, beforeMs: windowMs - 1, afterMs: 0 };
+const requests = {
+  samples: { kind: 'samples' },
+  stretch: { kind: 'samples', pin: 1 },
+  oneCopy: { kind: 'one-copy', partition: 3 },
+  pushDown: { kind: 'push-down', reach, format: 'census' },
+  withOffset: { kind: 'push-down', reach: { ...reach, afterMs: -windowMs }, pin: 1 },
+  firstRound: { kind: 'compare', isFirstRound: true, pin: 1 },
+  secondRound: { kind: 'compare', isFirstRound: false, pin: 1 },
+  aggregate: { kind: 'aggregate', pin: 1 },
+} satisfies Record<string, ClusterRequest<number>>;
+
+type Name = keyof typeof requests;
+
+test('which shortcuts are declined before any member is asked', () => {
+  const table: [Name, facts: { nowMs?: number; ownsAll?: true; unread?: string }, reason?: string][] = [
+    ['samples', { ownsAll: true, nowMs: 0 }],
+    ['oneCopy', { unread: 'agreement' }],
+    ['pushDown', {}],
+    ['pushDown', { nowMs: 2 * windowMs - 1 }, 'recent'],
+    ['withOffset', { nowMs: 2 * windowMs - 1 }],
+    ['pushDown', { ownsAll: true, nowMs: 0 }, 'all_local'],
+    ['pushDown', { unread: 'census', nowMs: 0 }, 'old_member'],
+    ['firstRound', { nowMs: 0 }],
+    ['firstRound', { unread: 'agreement' }, 'old_member'],
+    ['aggregate', { nowMs: 0 }],
+  ];
+  for (const [name, { nowMs = 2 * windowMs, ownsAll = false, unread }, reason] of table) {
+    const facts = { nowMs, ownsAll: () => ownsAll, isReadByAll: (format: string) => format !== unread };
+    assert.equal(refusalOf(requests[name], facts)?.reason, reason, name);
+  }
+});
+
+test('which survey an attempt gets', () => {
+  const table: [Name, first: string, later: string, pinned?: string][] = [
+    ['samples', 'recalled', 'fresh'],
+    ['pushDown', 'recalled', 'fresh'],
+    ['oneCopy', 'one-owner', 'fresh'],
+    ['stretch', 'all-time', 'all-time', 'pinned'],
+    ['withOffset', 'all-time', 'all-time', 'pinned'],
+    ['firstRound', 'recalled', 'fresh'],
+    ['secondRound', 'lost', 'fresh', 'pinned'],
+    ['aggregate', 'lost', 'fresh', 'pinned'],
+  ];
+  for (const [name, first, later, pinned] of table) {
+    const chosen = (isFirst: boolean, isPinned: boolean): string => chooseSurvey(requests[name], isFirst, isPinned);
+    assert.deepEqual([chosen(true, false), chosen(false, false)], [first, later], name);
+    if (pinned) assert.deepEqual([chosen(true, true), chosen(false, true)], [pinned, later], name);
+  }
+});
+
+const failed = (member: string): Fallback => ({ reason: 'member_failed', member });
+const noBucket = (member: string): Fallback => ({ reason: 'bucket_unavailable', member });
+const changed: Fallback = { reason: 'backlog_changed', member: 'a' };
+
+/** What follows these setbacks and plans: the excluded members of the next attempt, or the end. */
+function after(...events: readonly (Fallback | 'incomplete plan')[]): string {
+  let next: NextStep | undefined = { kind: 'retry', attempts: noAttempts };
+  for (const event of events) {
+    assert.ok(next?.kind === 'retry');
+    next = event === 'incomplete plan' ? afterPlan(next.attempts, false) : afterSetback(next.attempts, event, true);
+  }
+  if (!next) return 'read with a warning';
+  return next.kind === 'retry' ? `without ${[...next.attempts.excluded.keys()].join()}` : next.fallback.reason;
+}
+
+test('what follows a setback', () => {
+  const table: [(Fallback | 'incomplete plan')[], string][] = [
+    [[changed], 'without '],
+    [[{ reason: 'cluster_changed', member: 'a' }], 'without '],
+    [[failed('a')], 'without a'],
+    [[{ reason: 'member_slow', member: 'a' }, failed('b')], 'without a,b'],
+    [['incomplete plan'], 'read with a warning'],
+    [[failed('a'), failed('b'), 'incomplete plan'], 'without '],
+    [[failed('a'), failed('b'), 'incomplete plan', failed('a'), failed('b'), 'incomplete plan'], 'read with a warning'],
+    [[noBucket('a')], 'without a'],
+    [[noBucket('a'), noBucket('b')], 'without '],
+    [[noBucket('a'), noBucket('b'), noBucket('c')], 'bucket_unavailable'],
+    [[{ reason: 'too_large', member: 'a' }], 'too_large'],
+    [Array<Fallback>(7).fill(changed), 'without '],
+    [Array<Fallback>(8).fill(changed), 'cluster_changed'],
+  ];
+  for (const [events, expected] of table) assert.equal(after(...events), expected, JSON.stringify(events));
+  assert.deepEqual(afterSetback(noAttempts, failed('a'), false), { kind: 'give-up', fallback: failed('a') });
+  assert.equal(afterPlan({ ...noAttempts, excluded: new Map([['a', 'down']]) }, true), undefined);
+});

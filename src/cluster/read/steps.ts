@@ -1,0 +1,106 @@
+// The decisions of a read, as pure functions, in the order in which it needs them:
+//
+//   refusalOf ─▶ chooseSurvey ─▶ plan ─▶ afterPlan ─▶ read the sources ─▶ outcome
+//                    ▲                       │              │
+//                    └───────────────────────┴─ afterSetback
+import { assert } from '../../base/index.ts';
+import { type Fallback, fallbackSorts, readAttemptsMax } from '../../model/index.ts';
+import { type NodeName, windowStartOf } from '../contracts.ts';
+import { replicasCount } from '../decisions.ts';
+import { type ClusterRequest, isLaterRound } from './request.ts';
+
+export interface CoordinatorFacts {
+  readonly nowMs: number;
+  /** It owns every partition, as each of three members does. */
+  readonly ownsAll: () => boolean;
+  readonly isReadByAll: (format: string) => boolean;
+}
+
+/** Why a shortcut is declined before any member is asked. Undefined: it is tried. */
+export function refusalOf(request: ClusterRequest<unknown>, facts: CoordinatorFacts): Fallback | undefined {
+  if (request.kind === 'samples' || request.kind === 'one-copy') return undefined;
+  if (request.kind === 'push-down' && facts.ownsAll()) return { reason: 'all_local' };
+  const format = request.kind === 'compare' ? 'agreement' : request.format;
+  if (format !== undefined && !facts.isReadByAll(format)) return { reason: 'old_member' };
+  if (request.kind !== 'push-down') return undefined;
+  // The current window always has marks, so at least the first step must end before it.
+  const { startMs, afterMs } = request.reach;
+  return startMs + afterMs < windowStartOf(facts.nowMs) ? undefined : { reason: 'recent' };
+}
+
+/**
+ * - `pinned`: an earlier read has made it.
+ * - `all-time`: ask every member, for all time, because later reads have other ranges.
+ * - `recalled`: take the marks as they were told last. If they are not steady, it is `fresh`.
+ * - `one-owner`: ask nobody. If no owner is known to respond, it is `fresh`.
+ * - `fresh`: ask every member, for the range of the read.
+ * - `lost`: the survey on which the read rests no longer holds.
+ */
+export type SurveyChoice = 'pinned' | 'all-time' | 'recalled' | 'one-owner' | 'fresh' | 'lost';
+
+/** `isPinned`: the request's pin has a survey of the present topology. A later attempt follows a change that no kept marks show. */
+export function chooseSurvey(
+  request: ClusterRequest<unknown>,
+  isFirstAttempt: boolean,
+  isPinned: boolean,
+): SurveyChoice {
+  if (request.kind === 'one-copy') return isFirstAttempt ? 'one-owner' : 'fresh';
+  assert(!isPinned || request.pin !== undefined, 'only a request with a pin can have a pinned survey');
+  if (isFirstAttempt && isPinned) return 'pinned';
+  if (isFirstAttempt && isLaterRound(request)) return 'lost';
+  if (isOfStretches(request)) return 'all-time';
+  return isFirstAttempt ? 'recalled' : 'fresh';
+}
+
+/** A long query reads its stretches with one pin, and from one snapshot for each survey. */
+export const isOfStretches = (request: ClusterRequest<unknown>): boolean =>
+  (request.kind === 'samples' || request.kind === 'push-down') && request.pin !== undefined;
+
+/** What the attempts of one read have shown so far. */
+export interface ReadAttempts {
+  /** Of those that were given up. */
+  readonly count: number;
+  /** The next survey leaves these members out. Each has the reason for a warning. */
+  readonly excluded: ReadonlyMap<NodeName, string>;
+  /** These were excluded, and have got their second chance. */
+  readonly forgiven: ReadonlySet<NodeName>;
+  readonly withoutBucket: readonly NodeName[];
+}
+
+export const noAttempts: ReadAttempts = { count: 0, excluded: new Map(), forgiven: new Set(), withoutBucket: [] };
+
+export type NextStep =
+  | { readonly kind: 'retry'; readonly attempts: ReadAttempts }
+  /** A shortcut is declined with this reason, and any other read fails. */
+  | { readonly kind: 'give-up'; readonly fallback: Fallback };
+
+function retry(attempts: ReadAttempts): NextStep {
+  if (attempts.count + 1 < readAttemptsMax)
+    return { kind: 'retry', attempts: { ...attempts, count: attempts.count + 1 } };
+  const detail = `the cluster changed during each of ${readAttemptsMax} attempts; try again`;
+  return { kind: 'give-up', fallback: { reason: 'cluster_changed', detail } };
+}
+
+/**
+ * Undefined: the plan is carried out. Before an answer gets a warning, each excluded member is asked once more, because it may only have
+ * been slow, or have lost a connection.
+ */
+export function afterPlan(attempts: ReadAttempts, isComplete: boolean): NextStep | undefined {
+  const forgivable = new Set(attempts.excluded.keys()).difference(attempts.forgiven);
+  if (isComplete || forgivable.size === 0) return undefined;
+  const excluded = new Map([...attempts.excluded].filter(([name]) => !forgivable.has(name)));
+  return retry({ ...attempts, excluded, forgiven: attempts.forgiven.union(forgivable) });
+}
+
+/** `maySurveyAgain` is false in a later round of an agreement. */
+export function afterSetback(attempts: ReadAttempts, fallback: Fallback, maySurveyAgain: boolean): NextStep {
+  const { reason, member, detail = reason } = fallback;
+  if (fallbackSorts[reason] !== 'passing' || !maySurveyAgain) return { kind: 'give-up', fallback };
+  if (member === undefined || reason === 'cluster_changed' || reason === 'backlog_changed') return retry(attempts);
+  const excluded = new Map(attempts.excluded).set(member, detail);
+  const withoutBucket = reason === 'bucket_unavailable' ? [...attempts.withoutBucket, member] : attempts.withoutBucket;
+  if (withoutBucket.length >= replicasCount) return { kind: 'give-up', fallback };
+  // Members usually have one bucket, so to leave out one after the other would leave none. They are still avoided (health.ts).
+  if (withoutBucket.length > 1) for (const name of withoutBucket) excluded.delete(name);
+  return retry({ ...attempts, excluded, withoutBucket });
+}

@@ -1,0 +1,91 @@
+// Why a read of a cluster does not go on as planned (docs/cluster.md#reads). Every layer names its reason with these words, which users see
+// in an explanation and in a metric.
+import { AssertionFailure, errorMessage, isBug, reportIfBug, TimbalaError } from '../base/index.ts';
+
+/**
+ * The sort of each reason.
+ *
+ * - `passing`: another attempt of the same read may succeed.
+ * - `lasting`: the work is lost, and the query takes another way.
+ * - `choice`: another way is better, which was known before any member was asked. It is not counted as a fallback.
+ */
+export const fallbackSorts = {
+  member_failed: 'passing',
+  member_slow: 'passing',
+  bucket_unavailable: 'passing',
+  cluster_changed: 'passing',
+  backlog_changed: 'passing',
+  backlog: 'lasting',
+  copies_differ: 'lasting',
+  no_owner: 'lasting',
+  old_member: 'lasting',
+  scattered: 'lasting',
+  inexact: 'lasting',
+  too_large: 'lasting',
+  timeout: 'lasting',
+  query_error: 'lasting',
+  data_unreadable: 'lasting',
+  bug: 'lasting',
+  all_local: 'choice',
+  recent: 'choice',
+  few_samples: 'choice',
+} as const;
+
+export type FallbackReason = keyof typeof fallbackSorts;
+
+export interface Fallback {
+  readonly reason: FallbackReason;
+  /** The other member that is the cause, if one is. */
+  readonly member?: string | undefined;
+  /** The message of an error. */
+  readonly detail?: string | undefined;
+}
+
+/** The outcome of a shortcut that was not taken to its end. Nothing of it may be used. */
+export interface Declined {
+  readonly kind: 'declined';
+  readonly fallback: Fallback;
+}
+
+export type Tried<Value> = { readonly kind: 'done'; readonly value: Value } | Declined;
+
+export const declined = (fallback: Fallback): Declined => ({ kind: 'declined', fallback });
+
+/** One read of a query, or several that went alike. */
+export interface ReadNote {
+  readonly way: 'samples' | 'labels' | 'one_copy' | 'push_down' | 'comparison';
+  readonly outcome: 'complete' | 'partial' | 'retried' | 'declined';
+  readonly fallback?: Fallback | undefined;
+  readonly count: number;
+}
+
+const reasonsByCode: readonly (readonly [RegExp, FallbackReason])[] = [
+  [/^PROMQL_/, 'query_error'],
+  [/^READ_SCATTERED$/, 'scattered'],
+  [/^PARTIAL_INEXACT$/, 'inexact'],
+  [/^QUERY_TOO_|^(?:READ_TOO_LARGE|FRAGMENT_TOO_LARGE|SAMPLES_NO_ROOM)$/, 'too_large'],
+  [/^(?:QUERY_TIMEOUT|QUERY_CANCELLED|READ_CANCELLED|RPC_CLOSED)$/, 'timeout'],
+  [/^BUCKET_UNAVAILABLE$/, 'bucket_unavailable'],
+  [/^(?:READ_UNSETTLED|READ_NOT_MEMBER|CLUSTER_NOT_JOINED)$/, 'cluster_changed'],
+  [/^FRAGMENT_UNKNOWN$/, 'old_member'],
+  [/^FRAGMENT_|^DECODE_|^(?:ANSWER_CORRUPT|WANTED_INVALID|ASSERTION_FAILED)$/, 'bug'],
+];
+
+/** A member wraps the error of its fragment in READ_NOT_SHARED, with the first code at the start of the message. */
+function causeCodeOf({ code, message }: TimbalaError): string {
+  return code === 'READ_NOT_SHARED'
+    ? (/READ_NOT_SHARED: (?!READ_NOT_SHARED)([A-Z]+_[A-Z_]+):/.exec(message)?.[1] ?? code)
+    : code;
+}
+
+/** The reason for an error in a shortcut. It reports an error that no shortcut should meet as a bug. */
+export function fallbackOf(error: unknown, member?: string): Fallback {
+  const detail = errorMessage(error);
+  const code = error instanceof TimbalaError ? causeCodeOf(error) : 'ASSERTION_FAILED';
+  const reason = reasonsByCode.find(([codes]) => codes.test(code))?.[1] ?? 'data_unreadable';
+  if (reason === 'bug') reportIfBug(isBug(error) ? error : new AssertionFailure(`a shortcut has failed: ${detail}`));
+  return { reason, member, detail };
+}
+
+/** The bound of all retries: the attempts of one read, and the comparisons for one push-down. */
+export const readAttemptsMax = 8;
