@@ -53,7 +53,7 @@ async function measureRounds(trial: Trial, isSaturated: boolean): Promise<void> 
   };
   if (isSaturated) saturate(t, 2 * roundMs);
   await measure('first two rounds, ', () => (takeRules(site, kubePrometheusGroups()), sleep(2 * roundMs)));
-  for (let round = 0; round < options.rounds && !isSaturated; round++) await measure('', () => sleep(roundMs));
+  for (let round = 0; round < (isSaturated ? 0 : options.rounds); round++) await measure('', () => sleep(roundMs));
   // The load without rules comes last. At first, members compare the history and compile their code, which would make rules seem cheap.
   takeRules(site, {});
   await sleep(10 * secondMs);

@@ -92,7 +92,7 @@ export class SimAggregation {
     const plan: AskedRead['plan'] = (input) => {
       const heard = this.#bugs.heard?.(input.heard) ?? input.heard;
       // A real push-down is not tried in a cluster of three, or for the current window. The model checks the plan for these too.
-      const planned = new PushDownPlans().planStretch(
+      const planned = new PushDownPlans().planByMarks(
         { ...input, heard },
         selectionOf(this.#range),
         this.#reach(minuteMs, 0),

@@ -6,14 +6,15 @@ import { AssertionFailure, errorMessage, isBug, reportIfBug, TimbalaError } from
  * The sort of each reason.
  *
  * - `passing`: another attempt of the same read may succeed.
- * - `lasting`: the work is lost, and the query takes another way.
- * - `choice`: another way is better, which was known before any member was asked. It is not counted as a fallback.
+ * - `lasting`: the query takes a dearer way. With `copies_differ`, it does so only for the disputed partitions.
+ * - `choice`: another way is better for this query, also in a healthy cluster. It is not counted as a fallback.
  */
 export const fallbackSorts = {
   member_failed: 'passing',
   member_slow: 'passing',
   bucket_unavailable: 'passing',
   cluster_changed: 'passing',
+  /** The recalled marks of a member no longer hold, also because it has restarted. */
   backlog_changed: 'passing',
   backlog: 'lasting',
   copies_differ: 'lasting',
@@ -53,8 +54,10 @@ export const declined = (fallback: Fallback): Declined => ({ kind: 'declined', f
 
 /** One read of a query, or several that went alike. */
 export interface ReadNote {
+  /** `push_down` stands for the requests `push-down` and `aggregate`. */
   readonly way: 'samples' | 'labels' | 'one_copy' | 'push_down' | 'comparison';
   readonly outcome: 'complete' | 'partial' | 'retried' | 'declined';
+  /** Of a complete or partial read, it names a member that was left out. */
   readonly fallback?: Fallback | undefined;
   readonly count: number;
 }

@@ -118,7 +118,7 @@ export class Assignments {
     for (const [name, bitmap] of bySource) {
       const before = base?.bySource.get(name);
       if (areEqual(bitmap, empty)) bySource.delete(name);
-      // bySource.ts remembers the divisions of a bitmap by its identity.
+      // splits.ts remembers the divisions of a bitmap by its identity.
       else if (before && areEqual(bitmap, before)) bySource.set(name, before);
     }
     const countIn = (bitmap: Uint8Array = empty): number =>

@@ -1,7 +1,7 @@
 // All that the reads of a node know of the members' health. Each *sign* lasts for a while, and only changes which members a read asks and
 // how long it waits. No sign makes an answer incomplete.
 //
-//   failed        60 s  It has failed in a read, or can't read its store. It is *avoided*: a source only where no other node will do.
+//   failed        60 s  It has failed in a read, or can't read its store. It is *avoided*: still surveyed, but a source only if need be.
 //   slow-samples  10 s  It was hedged while it sent samples. It is avoided too.
 //   slow-marks    10 s  It was hedged in a survey. Surveys leave it out, if all others answer.
 //   silent        10 s  It has not answered a survey. Surveys wait only 250 ms for it, and no single copy is read there.

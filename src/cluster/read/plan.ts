@@ -35,7 +35,7 @@ export function segmentsOf(fromMs: number, toMs: number, heard: ReadonlyMap<Node
 }
 
 /** Every mark of another node lists it, so it has everything that was acknowledged. */
-export function isComplete(owner: NodeName, markers: Markers, input: PlanInput): boolean {
+export function hasEverything(owner: NodeName, markers: Markers, input: PlanInput): boolean {
   return [...markers].every(
     ([name, lists]) => name === owner || lists.every((list) => list.includes(input.token(owner))),
   );
@@ -66,7 +66,7 @@ export function sourcesBeside(input: PlanInput, owners: readonly NodeName[], mar
 function chooseSources(input: PlanInput, all: readonly NodeName[], markers: Markers): SourceChoice {
   const isAvoided = (name: NodeName): boolean => input.avoided.has(name);
   const owners = rankedOwners(input, all);
-  const complete = owners.find((owner) => isComplete(owner, markers, input));
+  const complete = owners.find((owner) => hasEverything(owner, markers, input));
   if (complete !== undefined && !isAvoided(complete)) return { sources: [complete], isOwnerless: false };
   const several = [...owners.slice(0, 1), ...sourcesBeside(input, owners, markers)];
   return {

@@ -190,7 +190,7 @@ function planOfRequest(
     case 'one-copy':
       return planOneCopy(input, request.partition);
     case 'push-down': {
-      const plan = pushDowns.planStretch(input, selection, request.reach);
+      const plan = pushDowns.planByMarks(input, selection, request.reach);
       if (!plan) throw new Setback({ reason: 'backlog' });
       return plan;
     }

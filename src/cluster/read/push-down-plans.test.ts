@@ -57,7 +57,7 @@ const everyone = (change: Record<string, HeardMarks> = {}): Record<string, Heard
 
 /** By node its partitions, and the range in windows. */
 function planned(of: PlanInput): string {
-  const plan = new PushDownPlans().planStretch(of, selection, reach);
+  const plan = new PushDownPlans().planByMarks(of, selection, reach);
   if (!plan) return 'none';
   const { sources, selection: narrowed } = plan;
   const shares = [...sources].map(([name, [segment]]) => `${name}: ${[...partitionsIn(segment?.partitions ?? none8)]}`);
@@ -122,7 +122,7 @@ test('whatever is marked, every partition is asked of exactly one node, which se
     fc.property(told, fc.subarray(names, { minLength: 3 }), (marks, heardNames) => {
       const all = new Map(marks.map(([name, list]) => [name, marksOf(list)]));
       const of = input(Object.fromEntries(heardNames.map((name) => [name, all.get(name) ?? none])));
-      const plan = new PushDownPlans().planStretch(of, selection, reach);
+      const plan = new PushDownPlans().planByMarks(of, selection, reach);
       if (!plan) return;
       const range = plan.selection ?? selection;
       const served = [...plan.sources].flatMap(([name, segments]) =>

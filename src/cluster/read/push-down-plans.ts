@@ -1,8 +1,8 @@
 // The plans of a push-down, which must count no sample twice. So each partition has one source, its *aggregator*, which is an owner.
 //
 // Its *witnesses* in a cell are the other nodes that a read of samples would ask beside it. Where the marks show an owner to be complete,
-// it needs none, and `planStretch` looks for the stretch of time in which every partition has such an owner. Elsewhere, the aggregator has
-// all that its witnesses would add if their digests equal its own: `planComparison` asks for these, and `planAggregation` follows.
+// it needs none, and `planByMarks` looks for a *clean* range of time, in which every partition has such an owner. Elsewhere, the aggregator
+// has all that its witnesses would add if their digests equal its own: `planComparison` asks for these, and `planAggregation` follows.
 import type { StepReach } from '../../promql/index.ts';
 import { type NodeName, type ReadSelection, windowStartOf } from '../contracts.ts';
 import {
@@ -13,7 +13,7 @@ import {
   type SourceChoice,
 } from './assignments.ts';
 import type { PlanInput } from './plan-input.ts';
-import { isComplete, planRead, rankedOwners, type ReadPlan, segmentsOf, sourcesBeside } from './plan.ts';
+import { hasEverything, planRead, rankedOwners, type ReadPlan, segmentsOf, sourcesBeside } from './plan.ts';
 
 /** The best one comes first. The coordinator is not preferred, so that all members do equal work. */
 const candidatesOf = (input: PlanInput, owners: readonly NodeName[]): NodeName[] =>
@@ -27,7 +27,7 @@ function chooseAggregator(input: PlanInput, owners: readonly NodeName[]): Source
 export function chooseWithoutWitnesses(input: PlanInput, owners: readonly NodeName[], markers: Markers): SourceChoice {
   return chooseAggregator(
     input,
-    owners.filter((owner) => isComplete(owner, markers, input)),
+    owners.filter((owner) => hasEverything(owner, markers, input)),
   );
 }
 
@@ -36,19 +36,19 @@ function chooseWithWitnesses(input: PlanInput, owners: readonly NodeName[], mark
   const candidates = candidatesOf(input, owners);
   const [aggregator] = candidates;
   if (aggregator === undefined) return { sources: [], isOwnerless: true };
-  const witnesses = isComplete(aggregator, markers, input) ? [] : sourcesBeside(input, candidates, markers);
+  const witnesses = hasEverything(aggregator, markers, input) ? [] : sourcesBeside(input, candidates, markers);
   return { sources: witnesses.length > 0 ? [aggregator, ...witnesses] : [], isOwnerless: false };
 }
 
 /** A closed range, in all of which each partition has the same aggregator, without witnesses. */
-interface Stretch {
+interface CleanRange {
   readonly fromMs: number;
   readonly toMs: number;
   readonly windowStarts: readonly number[];
   readonly assignment: PartitionAssignment;
 }
 
-/** A shorter stretch is not worth a round, because the other steps need further ones anyway. */
+/** A shorter range is not worth a round, because the other steps need further ones anyway. */
 const stepsFractionMin = 0.25;
 
 /** Valid for one coordinator, as long as the owners are the same. */
@@ -57,20 +57,20 @@ export class PushDownPlans {
   readonly #withWitnesses = new Assignments(chooseWithWitnesses);
   readonly #aggregators = new Assignments(chooseAggregator);
 
-  /** Narrows the selection to the stretch with the most steps. Undefined if none has a quarter of them. */
-  planStretch(input: PlanInput, selection: ReadSelection, reach: StepReach): ReadPlan | undefined {
-    let [best, bestStepsCount]: [Stretch | undefined, number] = [undefined, 0];
-    for (const stretch of this.#stretchesOf(input)) {
-      const stepsCount = stepsIn(reach, stretch);
-      if (stepsCount > bestStepsCount) [best, bestStepsCount] = [stretch, stepsCount];
+  /** Narrows the selection to the clean range with the most steps. Undefined if none has a quarter of them. */
+  planByMarks(input: PlanInput, selection: ReadSelection, reach: StepReach): ReadPlan | undefined {
+    let [best, bestStepsCount]: [CleanRange | undefined, number] = [undefined, 0];
+    for (const range of this.#cleanRangesOf(input)) {
+      const stepsCount = stepsIn(reach, range);
+      if (stepsCount > bestStepsCount) [best, bestStepsCount] = [range, stepsCount];
     }
     if (!best || bestStepsCount < stepsFractionMin * reach.stepsCount) return undefined;
     return { ...planOf(best, best.assignment), selection: { ...selection, fromMs: best.fromMs, toMs: best.toMs } };
   }
 
-  /** Undefined unless the whole range is one stretch. */
+  /** Undefined unless the whole range is clean. */
   planWholeRange(input: PlanInput): ReadPlan | undefined {
-    const [first] = this.#stretchesOf(input);
+    const [first] = this.#cleanRangesOf(input);
     return first?.fromMs === input.fromMs && first.toMs === input.toMs ? planOf(first, first.assignment) : undefined;
   }
 
@@ -83,19 +83,19 @@ export class PushDownPlans {
   }
 
   /** Joins segments as long as every partition has an owner that is complete in all of them. */
-  *#stretchesOf(input: PlanInput): Generator<Stretch> {
-    let current: Stretch | undefined;
+  *#cleanRangesOf(input: PlanInput): Generator<CleanRange> {
+    let current: CleanRange | undefined;
     const segments = segmentsOf(input.fromMs, input.toMs, input.heard);
     // Each may need two assignments. More could not be remembered, and every query would work them out again.
     if (2 * segments.length > assignmentsRemembered) return;
-    const stretchOf = (fromMs: number, toMs: number, windowStarts: readonly number[]): Stretch | undefined => {
+    const cleanRangeOf = (fromMs: number, toMs: number, windowStarts: readonly number[]): CleanRange | undefined => {
       const assignment = this.#withoutWitnesses.of(input, windowStarts);
       return assignment.ownerlessCount === 0 ? { fromMs, toMs, windowStarts, assignment } : undefined;
     };
     for (const [fromMs, toMs] of segments) {
-      const next = stretchOf(fromMs, toMs, [windowStartOf(fromMs)]);
+      const next = cleanRangeOf(fromMs, toMs, [windowStartOf(fromMs)]);
       const joined =
-        current && next && stretchOf(current.fromMs, toMs, [...current.windowStarts, ...next.windowStarts]);
+        current && next && cleanRangeOf(current.fromMs, toMs, [...current.windowStarts, ...next.windowStarts]);
       if (current && !joined) yield current;
       current = joined ?? next;
     }
@@ -103,14 +103,14 @@ export class PushDownPlans {
   }
 }
 
-function planOf({ fromMs, toMs }: Pick<Stretch, 'fromMs' | 'toMs'>, assignment: PartitionAssignment): ReadPlan {
+function planOf({ fromMs, toMs }: Pick<CleanRange, 'fromMs' | 'toMs'>, assignment: PartitionAssignment): ReadPlan {
   const sources = new Map(
     Array.from(assignment.bySource, ([name, partitions]) => [name, [{ fromMs, toMs, partitions }]]),
   );
   return { sources, ownerlessCount: assignment.ownerlessCount };
 }
 
-function stepsIn({ startMs, stepMs, stepsCount, beforeMs, afterMs }: StepReach, { fromMs, toMs }: Stretch): number {
+function stepsIn({ startMs, stepMs, stepsCount, beforeMs, afterMs }: StepReach, { fromMs, toMs }: CleanRange): number {
   const first = Math.max(0, Math.ceil((fromMs + beforeMs - startMs) / stepMs));
   const end = Math.min(stepsCount, Math.floor((toMs - afterMs - startMs) / stepMs) + 1);
   return Math.max(0, end - first);

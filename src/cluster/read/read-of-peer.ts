@@ -90,7 +90,10 @@ export class ReadOfPeer implements RemoteRead {
     return this.#put(readMoreQuestion, { read, number: ++this.#number });
   }
 
-  /** Uses the latest question that the source knows. Recalled marks go with it, and the source refuses unless they are still its own. */
+  /**
+   * Uses the latest question that the source knows. Recalled marks go with it, and the source refuses unless they are still its own.
+   * Marks are recalled only of members that can confirm them.
+   */
   async #askFirst(): Promise<Answer<ReadPiece>> {
     const [{ planned, split, wanted }, { state, toldFormats, bitmaps }, from] = [
       this.#asked,

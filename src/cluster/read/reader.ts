@@ -1,11 +1,12 @@
-// The reads of one node. It joins the parts, which are best read in this order:
+// The reads of one node. A query chooses the sequence of its reads in src/distributed/read/push-down-reads.ts. The parts of one read are
+// best read in this order:
 //
-//   request.ts      the kinds of request, and their outcomes
-//   steps.ts        the decisions: which survey, and what follows a setback
-//   read-stream.ts  the loop of attempts
-//   planner.ts      one attempt's survey (survey.ts) and plan (plan.ts, push-down-plans.ts, splits.ts)
-//   read-of-peer.ts one split at its source, which serve.ts answers
-//   health.ts       what a node knows of the others; hedging.ts adds the slow ones
+//   request.ts       The kinds of request, and their outcomes.
+//   steps.ts         The decisions: which survey, and what follows a setback.
+//   read-stream.ts   The loop of attempts.
+//   planner.ts       One attempt's survey (survey.ts, marks-exchange.ts) and plan (plan.ts, push-down-plans.ts, splits.ts).
+//   read-of-peer.ts  One split at its source, which serve.ts answers (named-bitmaps.ts).
+//   health.ts        What a node knows of the others. hedging.ts finds the slow ones.
 import { assert, errorMessage, hasCode, present, reportIfBug, TimbalaError } from '../../base/index.ts';
 import { type Fallback, type FallbackReason, fallbackSorts, readAttemptsMax } from '../../model/index.ts';
 import type { NodeName, ReadSelection, Scope } from '../contracts.ts';

@@ -15,9 +15,9 @@ import type { Split } from './splits.ts';
 export type ClusterRequest<Pin> =
   /** Every acknowledged sample, or its labels, from as few nodes as the marks allow. A sample may come from several of them. */
   | { readonly kind: 'samples'; readonly partitions?: Uint8Array | undefined; readonly pin?: Pin | undefined }
-  /** What one owner has of a partition. No other member is asked, so any sample may be missing. */
+  /** What one owner has of a partition, so any sample may be missing. A survey is made only if no owner is known to respond. */
   | { readonly kind: 'one-copy'; readonly partition: number }
-  /** Each partition from exactly one owner, in the stretch of time with the most steps for which the marks show owners to be complete. */
+  /** Each partition from exactly one owner, in the range with the most steps for which the marks show owners to be complete. */
   | {
       readonly kind: 'push-down';
       readonly reach: StepReach;

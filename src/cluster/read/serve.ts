@@ -41,6 +41,7 @@ export interface ReadPiece {
   readonly isLast: boolean;
 }
 
+/** The second word is the topic. These two are for members without the format `bitmaps`: `read-early` has recalled marks to confirm. */
 export const readQuestion = defineQuestion<ReadBody, ReadPiece>('read', 'read', readRequest, readReply);
 
 export const earlyReadQuestion: Question<{ readonly assumed: AssumedMarks; readonly read: ReadBody }, ReadPiece> = {
@@ -102,6 +103,7 @@ export class ReadServer {
     exchange.answer(readQuestion, (asked) => this.#answer(asked, asked.body, undefined));
     exchange.answer(earlyReadQuestion, (asked) => this.#answer(asked, asked.body.read, asked.body.assumed));
     exchange.answer(namedReadQuestion, async (asked) => {
+      // Bitmaps are kept also if the read is then refused, because the coordinator takes them for known.
       const segments = asked.body.segments.map((each) => ({ ...each, partitions: bitmaps.resolve(each.partitions) }));
       return this.#answer(asked, { ...asked.body, segments }, asked.body.assumed);
     });

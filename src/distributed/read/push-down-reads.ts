@@ -104,11 +104,13 @@ export class PushDownReads {
     const asked = { ...request, begin, control };
     try {
       const known = this.#agreed.get(key);
-      let comparisonsCount = known?.agreement.covers(rangeOfSteps(reach)) ? 1 : 0;
-      let tried = await (known && comparisonsCount > 0
+      const isAgreed = known !== undefined && known.agreement.covers(rangeOfSteps(reach));
+      let tried = await (isAgreed
         ? this.#byAgreement(asked, known)
         : this.#ofOwners(asked, rangeOfSteps(reach), { kind: 'push-down', reach, format, pin: reads.pinOfStretches }));
-      while (tried.kind === 'declined' && wayAfter(tried.fallback, comparisonsCount++) === 'comparison') {
+      // A later round of an agreement is never retried by itself, because it needs a new comparison first.
+      for (let comparisonsCount = isAgreed ? 1 : 0; tried.kind === 'declined'; comparisonsCount++) {
+        if (wayAfter(tried.fallback, comparisonsCount) === 'samples') break;
         this.#agreed.delete(key);
         const agreed = await this.#agree(request, control);
         if (agreed.kind === 'done') this.#agreed.set(key, agreed.value);
@@ -127,6 +129,7 @@ export class PushDownReads {
     const { reads } = this.#host;
     const { fromMs: startMs, toMs: endMs } = rangeOfSteps(reach);
     const [seriesCount] = (await this.#host.estimate([{ matchers, startMs, endMs }], control)) ?? [];
+    // A node that owns everything has no estimate either, but it does not come here.
     if (seriesCount === undefined) return reads.decline('comparison', { reason: 'old_member' });
     if (!isWorthAgreeing(seriesCount, { startMs, endMs }))
       return reads.decline('comparison', { reason: 'few_samples' });

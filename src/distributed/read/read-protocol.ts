@@ -1,5 +1,5 @@
 // The calls of a query worker to the main thread, for reads of the whole cluster. The worker pulls one event at a time,
-// so that the main thread holds at most one frame of each node.
+// so that the main thread holds at most one frame of each split.
 import type { ClusterRequest, ReadEvent, ReadSelection, WantedOfOverlaps } from '../../cluster/index.ts';
 import type { FallbackReason } from '../../model/index.ts';
 

@@ -30,7 +30,7 @@ type OwnTexts = (local: SegmentSession, control: QueryControl) => Promise<string
 
 export interface ClusterSessionOptions extends QueryReadsOptions {
   readonly kernels?: EngineKernels;
-  /** If it is given, the query reads only one copy of this partition. */
+  /** If it is given, `select` reads only one copy of this partition. Such a query must be a plain selector. */
   readonly oneCopyOf?: number | undefined;
 }
 
