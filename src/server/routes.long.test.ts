@@ -64,7 +64,7 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
 };
 
 /** They need `admin`, but change nothing. */
-const adminReads = ['/debug/pprof/heap', '/debug/pprof/profile'];
+const adminReads = ['/api/v1/admin/cluster/room', '/debug/pprof/heap', '/debug/pprof/profile'];
 
 /** The handlers are created, but not called. */
 const routes: readonly NodeRoute[] = await routesOfNode();
@@ -116,7 +116,7 @@ test('changing routes refuse foreign pages and host names, and unknown parameter
     [/HOST_REFUSED/, { host: 'evil.example:9080', origin: 'http://evil.example:9080' }],
   ];
   try {
-    assert.equal(changing.length, 29);
+    assert.equal(changing.length, 30);
     for (const { path, methods, access } of changing) {
       for (const method of methods) {
         for (const [expected, headers] of strangers) {
