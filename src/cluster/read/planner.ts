@@ -118,12 +118,14 @@ export class ReadPlanner {
     };
   }
 
-  async #survey(
-    { selection: { fromMs, toMs }, request, span, isPatient }: AskedRead,
-    attempts: ReadAttempts,
-  ): Promise<Survey> {
+  async #survey(asked: AskedRead, attempts: ReadAttempts): Promise<Survey> {
+    const [{ request, span, isPatient }, { fromMs, toMs }] = [asked, asked.selection];
     const { surveyor, state } = this.#options;
     const { topology, decisions } = state;
+    if (request.kind === 'compare' && request.isFirstRound && request.basis) {
+      const ofStretches = this.#survey({ ...asked, request: { kind: 'samples', pin: request.basis } }, attempts);
+      return request.pin.replace(ofStretches, topology.hash, attempts.excluded.size > 0);
+    }
     const pin = request.kind === 'one-copy' ? undefined : request.pin;
     const isPinned = pin?.topologyHash !== undefined && decisions.isAgreedUnder(pin.topologyHash, topology.hash);
     const choice = isPatient ? 'fresh' : chooseSurvey(request, attempts.count === 0, isPinned);

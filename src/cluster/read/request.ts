@@ -28,6 +28,8 @@ export type ClusterRequest<Pin> =
   | {
       readonly kind: 'compare';
       readonly isFirstRound: boolean;
+      /** In a long query, the first round takes its survey from the pin of the stretches. */
+      readonly basis?: Pin | undefined;
       readonly partitions?: Uint8Array | undefined;
       readonly pin: Pin;
     }

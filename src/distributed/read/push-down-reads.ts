@@ -151,7 +151,7 @@ export class PushDownReads {
     const { reads, reader } = this.#host;
     const wanted = { matchers, sliceMs };
     const selection = { fromMs, toMs, wanted: encodeWanted({ kind: 'digests', request: wanted }) };
-    const request = { kind: 'compare', isFirstRound, partitions, pin } as const;
+    const request = { kind: 'compare', isFirstRound, basis: reads.pinOfStretches, partitions, pin } as const;
     const tried = await reads.read({ way: 'comparison', selection, request }, control, (plan, memory) => {
       const frames = new Map<string, Uint8Array>();
       let own: Uint8Array | undefined;

@@ -42,11 +42,12 @@ export class ReadService {
   serve(channel: Channel): () => void {
     const open = new Map<number, OpenStream>();
     const pins = new Map<number, PinnedSurvey>();
-    const withPin = (request: ReadCall['request']): ClusterRequest<PinnedSurvey> => {
-      if (request.kind === 'one-copy' || request.pin === undefined) return request as ClusterRequest<never>;
-      const pin = pins.get(request.pin) ?? this.#reads.newPin();
-      pins.set(request.pin, pin);
-      return { ...request, pin };
+    const pinOf = (id: number | undefined): PinnedSurvey | undefined =>
+      id === undefined ? undefined : (pins.get(id) ?? pins.set(id, this.#reads.newPin()).get(id));
+    const withPins = (request: ReadCall['request']): ClusterRequest<PinnedSurvey> => {
+      if (request.kind === 'one-copy') return request;
+      const basis = request.kind === 'compare' ? pinOf(request.basis) : undefined;
+      return { ...request, pin: pinOf(request.pin), basis } as ClusterRequest<PinnedSurvey>;
     };
     const end = (readId: number): void => {
       const read = open.get(readId);
@@ -83,7 +84,7 @@ export class ReadService {
         const selection = isCompressed
           ? { ...call.selection, wanted: askCompressed(call.selection.wanted) }
           : call.selection;
-        const stream = this.#reads.open({ selection, request: withPin(call.request), span }, call.deadlineMs);
+        const stream = this.#reads.open({ selection, request: withPins(call.request), span }, call.deadlineMs);
         open.set(call.readId, { call, stream, span, isCompressed });
         this.#keep(call.callId, stream);
         return next(call);
