@@ -2,7 +2,7 @@
 // to decommission this node, to take that back, and to remove a node that will not come back.
 import type { HttpHandler } from '../ports/index.ts';
 import { ApiError, invalidParameter, successAnswer } from './errors.ts';
-import { Parameters, readChangeParameters } from './parameters.ts';
+import { type Parameters, readChangeParameters } from './parameters.ts';
 import type { RoomPage } from './status-pages.ts';
 
 export interface ClusterControl {
@@ -22,8 +22,11 @@ function switchIn(parameters: Parameters, name: string): boolean {
 }
 
 export function roomHandler(control: ClusterControl): HttpHandler {
-  return async ({ queryText }) =>
-    successAnswer(await control.roomWithout(new Parameters(queryText).get('node') || undefined));
+  return async (request) => {
+    // With a mistyped parameter, the answer would be about this node and not about the one that is to go.
+    const parameters = await readChangeParameters(request, { once: ['node'] });
+    return successAnswer(await control.roomWithout(parameters.get('node') || undefined));
+  };
 }
 
 /** Answers when the decision is on disk. The status shows its progress. */

@@ -69,7 +69,7 @@ async function warnOfRoom(
   warn: (text: string) => void,
   timeoutMs: number,
 ): Promise<boolean> {
-  const path = `api/v1/admin/cluster/room?node=${encodeURIComponent(target)}`;
+  const path = `api/v1/admin/cluster/room${target === '' ? '' : `?node=${encodeURIComponent(target)}`}`;
   const { ok, status, body } = await request(node, path, 'GET', timeoutMs);
   if (status === 404) {
     warn(`The room on the other nodes is unknown, because the node at ${node.host} runs an earlier version.\n`);

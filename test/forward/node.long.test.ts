@@ -96,14 +96,14 @@ test('a node forwards what it scrapes and records, beside a receiver that hangs,
   await t.test('the command of a gap sends no own metrics, and ends the warning, as --dismiss does', async () => {
     const gapLines = async (): Promise<string[]> =>
       (await dataAt<ProblemsPage>(node.url, 'status/problems')).problems.flatMap(({ line = '' }) =>
-        line.startsWith('timbala forward shop ') ? line : [],
+        line.startsWith('timbala forward central ') ? line : [],
       );
     const newGap = async (): Promise<string> => {
       status = 400;
       await eventually(async () => assert.equal((await gapLines()).length, 1));
       status = 204;
       const sentOf = async () =>
-        (await dataAt<ProblemsPage>(node.url, 'status/problems')).forwarding?.find(({ name }) => name === 'shop')
+        (await dataAt<ProblemsPage>(node.url, 'status/problems')).forwarding?.find(({ name }) => name === 'central')
           ?.sentCount ?? 0;
       const sentCount = await sentOf();
       await eventually(async () => assert.ok((await sentOf()) > sentCount));
