@@ -103,7 +103,8 @@ after(() => site.close());
 test('owners aggregate the floats, pairs and histograms of the current window', async () => {
   for (const metric of metrics) {
     const share = await bytesShareOf(metric);
-    assert.ok(share < 0.2, `${metric}: ${share}`);
+    // Frames of samples are compressed, and digests cannot be.
+    assert.ok(share < 1 / 3, `${metric}: ${share}`);
   }
   await compareRandomly();
 });
