@@ -21,7 +21,7 @@ interface Panel {
   readonly query: string;
   readonly rangeMs: number;
   readonly stepMs: number;
-  /** How often a round draws it. One small query would be lost in the variation of the idle load. */
+  /** How often a round draws it. One query would be lost in the variation of the idle load. */
   readonly drawsCount: number;
 }
 
@@ -92,7 +92,7 @@ async function lastHour(trial: Trial): Promise<void> {
   if (site.servers.length === 0) await site.store.flush();
   await site.store.quiet();
   const query = `sum by (namespace) (rate(${containersMetric}[5m]))`;
-  await measurePanel(trial, containers, lastMs, { query, rangeMs: hourMs, stepMs: minuteMs, drawsCount: 1 });
+  await measurePanel(trial, containers, lastMs, { query, rangeMs: hourMs, stepMs: minuteMs, drawsCount: 4 });
 }
 
 async function tenYears(trial: Trial): Promise<void> {
