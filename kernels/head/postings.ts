@@ -14,6 +14,7 @@ import {
   PAIR_FIRST_SLAB,
   PAIR_LAST_REF,
   PAIR_NAME,
+  PAIR_OLDER,
   PAIR_TAIL_SLAB,
   pairAt,
   registryAllocate,
@@ -71,38 +72,63 @@ function setBit(bitmap: usize, ref: u32): void {
   store<u32>(word, load<u32>(word) | (1 << (ref & 31)));
 }
 
-/** Adds all series of the pairs whose ids are at `pairIds`. */
-export function bitmapAddPairs(bitmap: usize, refsCount: u32, pairIds: usize, pairsCount: u32): void {
-  for (let i: u32 = 0; i < pairsCount; i++) addPair(bitmap, refsCount, load<u32>(pairIds + (<usize>i << 2)));
+function hasBit(bitmap: usize, ref: u32): bool {
+  return ((load<u32>(bitmap + <usize>((ref >> 5) << 2)) >> (ref & 31)) & 1) != 0;
 }
 
-function addPair(bitmap: usize, refsCount: u32, pairId: u32): void {
+/** Adds all series of the pairs whose ids are at `pairIds`. */
+export function bitmapAddPairs(bitmap: usize, refsCount: u32, pairIds: usize, pairsCount: u32): void {
+  for (let i: u32 = 0; i < pairsCount; i++) followPostings(bitmap, refsCount, load<u32>(pairIds + (<usize>i << 2)), 0, 0, 0);
+}
+
+/**
+ * Writes pairs of a name to `target`, up to `capacity`, and returns their number. They are those for which the set has a series with
+ * samples, as `bitmapKeepSlots` sees them. The first such series is enough, so a large set is hardly read. `namePair` stands for the name.
+ */
+export function bitmapFindPairs(
+  bitmap: usize,
+  refsCount: u32,
+  namePair: u32,
+  slotsMask: u32,
+  start: i64,
+  end: i64,
+  target: usize,
+  capacity: u32,
+): u32 {
+  let count: u32 = 0;
+  let link = slotsMask == 0 ? 0 : atomic.load<u32>(pairAt(namePair), PAIR_FIRST);
+  for (; link != 0 && count < capacity; link = load<u32>(pairAt(link - 1), PAIR_OLDER)) {
+    if (!followPostings(bitmap, refsCount, link - 1, slotsMask, start, end)) continue;
+    store<u32>(target + (<usize>count << 2), link - 1);
+    count++;
+  }
+  return count;
+}
+
+/** Without `slotsMask`, adds the series of a pair to the set. With it, returns whether one of them is in the set and has samples. */
+function followPostings(bitmap: usize, refsCount: u32, pairId: u32, slotsMask: u32, start: i64, end: i64): bool {
   const pair = pairAt(pairId);
-  const count = atomic.load<u32>(pair, PAIR_COUNT);
-  if (count == 0) return;
-  let ref = load<u32>(pair, PAIR_FIRST);
-  if (ref >= refsCount) return;
-  setBit(bitmap, ref);
-  if (count == 1) return;
-  let slab = <usize>load<u32>(pair, PAIR_FIRST_SLAB);
-  let at = slab + SLAB_HEADER_BYTES;
-  let end = slab + load<u16>(slab, SLAB_SIZE);
-  for (let i: u32 = 1; i < count; i++) {
-    let difference: u32 = 0;
+  let left = atomic.load<u32>(pair, PAIR_COUNT);
+  if (left == 0) return false;
+  let slab: usize = 0;
+  let at: usize = 0;
+  let slabEnd: usize = 0;
+  for (let ref = load<u32>(pair, PAIR_FIRST); ref < refsCount; ) {
+    if (slotsMask == 0) setBit(bitmap, ref);
+    else if (hasBit(bitmap, ref) && hasSamples(ref, slotsMask, start, end)) return true;
+    if (--left == 0) break;
     for (let shift: u32 = 0; ; shift += 7) {
-      if (at == end) {
-        slab = load<u32>(slab);
+      if (at == slabEnd) {
+        slab = load<u32>(slab == 0 ? pair + PAIR_FIRST_SLAB : slab);
         at = slab + SLAB_HEADER_BYTES;
-        end = slab + load<u16>(slab, SLAB_SIZE);
+        slabEnd = slab + load<u16>(slab, SLAB_SIZE);
       }
       const byte: u32 = load<u8>(at++);
-      difference |= (byte & 127) << shift;
+      ref += (byte & 127) << shift;
       if (byte < 128) break;
     }
-    ref += difference;
-    if (ref >= refsCount) return;
-    setBit(bitmap, ref);
   }
+  return false;
 }
 
 /** Fills a bitmap with all series below `refsCount`, or with none. Always writes whole 64-bit words. */
@@ -173,7 +199,6 @@ function hasPair(series: usize, pairId: u32): bool {
 
 /** Removes series without samples in the generations of `slotsMask`, or without samples there within [start, end]. */
 export function bitmapKeepSlots(bitmap: usize, refsCount: u32, slotsMask: u32, start: i64, end: i64): void {
-  const isWhole = start == i64.MIN_VALUE && end == i64.MAX_VALUE;
   const words = (refsCount + 63) >> 6;
   for (let word: u32 = 0; word < words; word++) {
     const at = bitmap + (<usize>word << 3);
@@ -181,16 +206,19 @@ export function bitmapKeepSlots(bitmap: usize, refsCount: u32, slotsMask: u32, s
     let kept = bits;
     while (bits != 0) {
       const bit = ctz(bits);
-      const ref = (word << 6) | <u32>bit;
-      let live = false;
-      for (let slot: u32 = 0; slot < SLOTS_COUNT && !live; slot++) {
-        if (((slotsMask >> slot) & 1) != 0) live = isWhole ? stateOf(slot, ref) != 0 : overlapsRange(slot, ref, start, end);
-      }
-      if (!live) kept ^= (<u64>1) << bit;
+      if (!hasSamples((word << 6) | <u32>bit, slotsMask, start, end)) kept ^= (<u64>1) << bit;
       bits &= bits - 1;
     }
     store<u64>(at, kept);
   }
+}
+
+function hasSamples(ref: u32, slotsMask: u32, start: i64, end: i64): bool {
+  const isWhole = start == i64.MIN_VALUE && end == i64.MAX_VALUE;
+  for (let slot: u32 = 0; slot < SLOTS_COUNT; slot++) {
+    if (((slotsMask >> slot) & 1) != 0 && (isWhole ? stateOf(slot, ref) != 0 : overlapsRange(slot, ref, start, end))) return true;
+  }
+  return false;
 }
 
 /** Removes series without samples in a generation, and those that `hasEndedBefore` finds. */

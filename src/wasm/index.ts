@@ -31,7 +31,7 @@ export {
   scrapeKeyBytes,
 } from './scrape.ts';
 export { TextKernel } from './text.ts';
-export { type RefSet } from './head-ref-set.ts';
+export { type HeadExtent, type RefSet } from './head-ref-set.ts';
 export { WireKernel, type WireLimits } from './wire.ts';
 export type { SentExemplar, SentStarts, WireBatch, WriteVersion } from './wire-batch.ts';
 export { familyName, metadataTypes, type MetricMetadata } from './wire-metadata.ts';

@@ -59,3 +59,12 @@ export function decodePostings(reader: ByteReader, count: number, limit: number)
   }
   return Uint32Array.from(runs);
 }
+
+/** The mode, and a position of 32 bits. */
+export const firstPostingBytesMax = 6;
+
+/** Both modes begin with the first position. */
+export function firstPosting(reader: ByteReader): number {
+  reader.u8();
+  return reader.uvarint();
+}

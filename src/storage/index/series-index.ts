@@ -15,9 +15,10 @@ import { listedBytes } from '../label-memory.ts';
 import type { Cached, Holder, PartCaches } from './block-cache.ts';
 import type { BlockTree } from './block-tree.ts';
 import { pairKey, postingsBlockBytes } from './index-writer.ts';
-import { decodePostings } from './postings.ts';
+import { decodePostings, firstPosting, firstPostingBytesMax } from './postings.ts';
 import type { NamesLeaf, PairsLeaf, PostingsLeaf, SeriesLeaf } from './series-leaves.ts';
-import { allRuns, countOf, expand, intersect, noRuns, type Runs, subtract, unite } from './runs.ts';
+import { allRuns, countOf, countUpTo, expand, intersect, noRuns, type Runs, subtract, unite } from './runs.ts';
+import { type KeepsTimeline, UsedPairs } from './used-pairs.ts';
 
 const utf8Encoder = new TextEncoder();
 
@@ -52,17 +53,12 @@ interface MatcherResults extends Cached {
   readonly byMatcher: ReadonlyMap<string, Runs>;
 }
 
-/** Decides by the timeline whether a series is selected. */
-export type KeepsTimeline = (timelineId: number) => boolean;
-
 export class SeriesIndex implements Holder {
   readonly #trees: SeriesIndexTrees;
   readonly #counts: SeriesIndexCounts;
   readonly #caches: PartCaches;
   readonly #pairStrings = new Map<number, readonly [name: string, value: string]>();
   #pairStringsBytes = 0;
-  /** The series that a function selects from all series. A dashboard asks for several labels over the same range. */
-  #keptOfAll = new WeakMap<KeepsTimeline, Runs>();
   /** The last row that `labelBytes` wrote: its `count` pairs, and the offset at which each ends. */
   readonly #walk = { count: 0, ids: [] as number[], ends: [] as number[], bytes: new ByteWriter() };
 
@@ -75,7 +71,6 @@ export class SeriesIndex implements Holder {
   letGo(): void {
     this.#pairStrings.clear();
     this.#pairStringsBytes = 0;
-    this.#keptOfAll = new WeakMap();
   }
 
   labels(position: number): Labels {
@@ -209,7 +204,7 @@ export class SeriesIndex implements Holder {
 
   /** The positions of the series that match every matcher, ascending. With `keeps`, only those whose timeline it accepts. */
   select(matchers: readonly Matcher[], keeps?: KeepsTimeline, check = noCheck): Uint32Array {
-    return expand(this.#selectKept(matchers, keeps, check));
+    return expand(this.#kept(this.#selectRuns(matchers, check), keeps, check));
   }
 
   /** True if the matchers only ask for the absence of labels that no series has. Every read has such a matcher, for its tenant. */
@@ -217,12 +212,8 @@ export class SeriesIndex implements Holder {
     return matchers.every((matcher) => matcher.matchesEmpty && !this.#nameRange(matcher.name));
   }
 
-  #selectKept(matchers: readonly Matcher[], keeps: KeepsTimeline | undefined, check: Check): Runs {
-    const selected = this.#selectRuns(matchers, check);
+  #kept(selected: Runs, keeps: KeepsTimeline | undefined, check: Check): Runs {
     if (!keeps) return selected;
-    const isAll = this.#selectsAll(matchers);
-    const known = isAll ? this.#keptOfAll.get(keeps) : undefined;
-    if (known) return known;
     const kept: number[] = [];
     this.#visit(selected, check, (leaf, row) => {
       if (!keeps(leaf.timelines[row] as number)) return;
@@ -230,11 +221,7 @@ export class SeriesIndex implements Holder {
       if (kept.at(-1) === position) kept[kept.length - 1] = position + 1;
       else kept.push(position, position + 1);
     });
-    const runs = Uint32Array.from(kept);
-    if (!isAll) return runs;
-    this.#keptOfAll.set(keeps, runs);
-    this.#caches.hold(this, runs.byteLength);
-    return runs;
+    return Uint32Array.from(kept);
   }
 
   #visit(selected: Runs, check: Check, visit: (leaf: SeriesLeaf, row: number) => void): void {
@@ -390,6 +377,13 @@ export class SeriesIndex implements Holder {
     return decodePostings(new ByteReader(bytes), count, this.#counts.series);
   }
 
+  #firstOfPair(leaf: PairsLeaf, index: number): number {
+    const start = leaf.listStarts[index] as number;
+    if (leaf.seriesCounts[index] === 1) return start;
+    const bytesCount = Math.min(firstPostingBytesMax, leaf.listBytes[index] as number);
+    return firstPosting(new ByteReader(this.#streamBytes(start, bytesCount)));
+  }
+
   /** Reads bytes of the postings stream, which is stored in blocks of equal size. */
   #streamBytes(start: number, count: number): Uint8Array {
     const first = Math.floor(start / postingsBlockBytes);
@@ -427,12 +421,11 @@ export class SeriesIndex implements Holder {
   labelNames(matchers: readonly Matcher[], keeps?: KeepsTimeline, check = noCheck): string[] {
     const leaves = [...this.#trees.names.leaves(0, this.#counts.names)];
     if (!keeps && this.#selectsAll(matchers)) return leaves.flatMap((leaf) => leaf.names.all());
-    const used = this.#usedPairs(this.#selectKept(matchers, keeps, check), 0, this.#counts.pairs, check);
-    return leaves.flatMap((leaf) =>
-      leaf.names.all().filter((_, index) => {
-        const end = this.#firstPairOf(leaf.firstOrdinal + index + 1);
-        return used.subarray(leaf.firstPairs[index], end).includes(1);
-      }),
+    const used = this.#usedPairs(matchers, keeps, { first: 0, end: this.#counts.pairs }, check);
+    return leaves.flatMap(({ names, firstPairs, firstOrdinal }) =>
+      names
+        .all()
+        .filter((_, index) => used.hasAny(firstPairs[index] as number, this.#firstPairOf(firstOrdinal + index + 1))),
     );
   }
 
@@ -457,25 +450,31 @@ export class SeriesIndex implements Holder {
       this.#forEachValue(wanted, '', add);
       return values;
     }
-    const used = this.#usedPairs(this.#selectKept(matchers, keeps, check), range.first, range.end, check);
-    for (let at = used.indexOf(1); at >= 0 && values.length < limit; at = used.indexOf(1, at + 1)) {
-      const leaf = this.#trees.pairs.leafAt(range.first + at);
-      add(leaf, range.first + at - leaf.firstOrdinal);
+    const used = this.#usedPairs(matchers, keeps, range, check);
+    for (let pair = range.first; pair < range.end && values.length < limit; pair++) {
+      if (!used.hasAny(pair, pair + 1)) continue;
+      const leaf = this.#trees.pairs.leafAt(pair);
+      add(leaf, pair - leaf.firstOrdinal);
     }
     return values;
   }
 
-  /** Returns one byte for each pair from `first` to `end − 1`: 1 if one of the series has it. */
-  #usedPairs(selected: Runs, first: number, end: number, check: Check): Uint8Array {
-    const used = new Uint8Array(end - first);
-    this.#visit(selected, check, (leaf, row) => {
-      const rowEnd = leaf.ends[row] as number;
-      for (let i = row === 0 ? 0 : (leaf.ends[row - 1] as number); i < rowEnd; i++) {
-        const pair = leaf.pairs[i] as number;
-        if (pair >= first && pair < end) used[pair - first] = 1;
-      }
+  #usedPairs(
+    matchers: readonly Matcher[],
+    keeps: KeepsTimeline | undefined,
+    range: Pick<NameRange, 'first' | 'end'>,
+    check: Check,
+  ): UsedPairs {
+    return new UsedPairs({
+      ...this.#trees,
+      seriesCount: this.#counts.series,
+      firstOfPair: (leaf, index) => this.#firstOfPair(leaf, index),
+      runsOfPair: (leaf, index) => this.#runsOfPair(leaf, index),
+      selected: this.#selectRuns(matchers, check),
+      keeps,
+      range,
+      check,
     });
-    return used;
   }
 
   /**
@@ -516,16 +515,6 @@ export class SeriesIndex implements Holder {
     }
     return counts;
   }
-}
-
-function countUpTo(ascending: readonly number[], limit: number): number {
-  let low = 0;
-  for (let high = ascending.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if ((ascending[middle] as number) <= limit) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 function hashOf(pair: number, position: number): number {

@@ -1,6 +1,6 @@
 // Lists the series, label names or label values of a request, in order, without reading samples. Deleted series are left out.
 import type { Labels, Matcher } from '../../model/index.ts';
-import type { HeadExtent } from '../head/head-postings.ts';
+import type { HeadExtent } from '../../wasm/index.ts';
 import type { TimeInterval } from '../part/index.ts';
 import type { GenerationView } from '../protocol.ts';
 import { Found, labelSets, texts } from './found-labels.ts';
