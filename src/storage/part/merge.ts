@@ -33,6 +33,8 @@ const allTime: TimeInterval = { startMs: Number.NEGATIVE_INFINITY, endMs: Number
 /** The present position in one input. */
 interface Cursor {
   readonly part: Part;
+  /** The place of its part in the order of time. */
+  readonly rank: number;
   /** The position after the last series to read. */
   readonly end: number;
   position: number;
@@ -41,8 +43,11 @@ interface Cursor {
 
 class PartMerger implements SeriesSource {
   readonly #options: PartMergeOptions;
-  /** Ordered by the time of their parts, so that samples of inputs that do not overlap can be read one after another. */
-  #cursors: Cursor[] = [];
+  /**
+   * The last one is next: they descend by their series, and then by the time of their parts, so that samples of inputs that do not overlap
+   * can be read one after another. A large node has dozens, one for each lane of each generation.
+   */
+  readonly #cursors: Cursor[] = [];
   #samples = new SampleBuffer();
   #other = new SampleBuffer();
   #merged = new SampleBuffer();
@@ -51,16 +56,16 @@ class PartMerger implements SeriesSource {
   constructor(inputs: readonly Part[], options: PartMergeOptions) {
     this.#options = options;
     const { after, through } = options.labelRange ?? {};
-    for (const part of [...inputs].sort((a, b) => a.meta.minTimeMs - b.meta.minTimeMs)) {
+    for (const [rank, part] of inputs.toSorted((a, b) => a.meta.minTimeMs - b.meta.minTimeMs).entries()) {
       const position = after ? part.seriesThrough(after) : 0;
       const end = through ? part.seriesThrough(through) : part.meta.seriesCount;
-      if (position < end) this.#cursors.push({ part, end, position, labelBytes: part.labelBytes(position) });
+      if (position < end) this.#insert({ part, rank, end, position, labelBytes: part.labelBytes(position) });
     }
   }
 
   next(): PartSeries | undefined {
     for (;;) {
-      const least = this.#least();
+      const least = this.#cursors.at(-1);
       if (!least) return undefined;
       const { part, position, labelBytes } = least;
       const fingerprint = part.fingerprint(position);
@@ -70,29 +75,29 @@ class PartMerger implements SeriesSource {
     }
   }
 
-  /** A copy of the cursor that points to the first series in label order. */
-  #least(): Cursor | undefined {
-    let least: Cursor | undefined;
-    for (const cursor of this.#cursors) {
-      if (!least || compareCursors(cursor, least) < 0) least = cursor;
+  #insert(cursor: Cursor): void {
+    const cursors = this.#cursors;
+    let low = 0;
+    for (let high = cursors.length; low < high;) {
+      const middle = (low + high) >>> 1;
+      if (compareCursors(cursors[middle] as Cursor, cursor) > 0) low = middle + 1;
+      else high = middle;
     }
-    return least && { ...least };
+    cursors.splice(low, 0, cursor);
   }
 
   /** Reads the series from every input that has it, and moves their cursors to the next series. */
   #takeSamples(labelBytes: Uint8Array, fingerprint: Uint8Array): void {
     const { isDropped } = this.#options;
-    let anyEnded = false;
-    for (const cursor of this.#cursors) {
-      if (Buffer.compare(cursor.labelBytes, labelBytes) !== 0) continue;
+    const cursors = this.#cursors;
+    let first = cursors.length - 1;
+    while (first > 0 && Buffer.compare((cursors[first - 1] as Cursor).labelBytes, labelBytes) === 0) first--;
+    for (const cursor of cursors.splice(first).reverse()) {
       if (!isDropped?.(fingerprint, cursor.part.meta.tombstoneSeq, () => cursor.part.labels(cursor.position)))
         this.#append(cursor, fingerprint);
-      cursor.position++;
-      if (cursor.position < cursor.end) cursor.labelBytes = cursor.part.labelBytes(cursor.position);
-      else anyEnded = true;
-    }
-    if (anyEnded) {
-      this.#cursors = this.#cursors.filter((cursor) => cursor.position < cursor.end);
+      if (++cursor.position === cursor.end) continue;
+      cursor.labelBytes = cursor.part.labelBytes(cursor.position);
+      this.#insert(cursor);
     }
   }
 
@@ -129,9 +134,11 @@ function* positionsFrom(first: number, end: number): Generator<number> {
   for (let position = first; position < end; position++) yield position;
 }
 
-/** Most inputs point to the same series, and comparing all bytes is the fastest way to find that out. */
+/** Inputs often point to the same series, and comparing all bytes is the fastest way to find that out. */
 function compareCursors(a: Cursor, b: Cursor): number {
-  return Buffer.compare(a.labelBytes, b.labelBytes) === 0 ? 0 : compareLabelBytes(a.labelBytes, b.labelBytes);
+  return Buffer.compare(a.labelBytes, b.labelBytes) === 0
+    ? a.rank - b.rank
+    : compareLabelBytes(a.labelBytes, b.labelBytes);
 }
 
 /** Merges two buffers. Of two samples with the same timestamp, the greater in the merge order stays, and the other goes to `losers`. */
