@@ -23,7 +23,10 @@ import {
   USED_EXTENTS,
 } from './layout';
 
-/** Number of extents in one growth. Growing shared memory interrupts every thread that uses it, so it should be rare. */
+/**
+ * The least extents in one growth. A large head grows by an eighth, which costs nothing until it is used. Growing shared memory interrupts
+ * every thread that uses it, and makes V8 collect garbage, so it should be rare.
+ */
 const GROWTH_EXTENTS: u32 = 16;
 
 /** Grows memory by whole extents. Returns the number of the first one, or 0 if that is impossible. */
@@ -49,7 +52,7 @@ export function ensureExtents(count: u32): bool {
     const owned = load<u32>(OWNED_EXTENTS);
     const allowed = load<u32>(EXTENTS_LIMIT) - owned;
     if (missing > allowed) return false;
-    const grown = min(max(missing, GROWTH_EXTENTS), allowed);
+    const grown = min(max(missing, max(GROWTH_EXTENTS, owned / 8)), allowed);
     const first = grow(grown);
     if (first == 0) return false;
     store<u32>(OWNED_EXTENTS, owned + grown);
