@@ -92,18 +92,21 @@ function ascending(left: usize, right: usize): bool {
 
 /** Finds or creates a series. Its fingerprint and canonical labels are at INPUT. */
 export function register(labelBytes: u32): u32 {
-  const labels = INPUT + SERIES_FINGERPRINT_BYTES;
+  return registerAt(INPUT, INPUT + SERIES_FINGERPRINT_BYTES, labelBytes);
+}
+
+function registerAt(fingerprint: usize, labels: usize, labelBytes: u32): u32 {
   if (labelBytes == 0 || labelBytes > LABEL_BYTES_MAX) return REGISTER_BAD_LABELS;
   const count = parseLabels(labels, labels + labelBytes);
   if (count == NONE) return REGISTER_BAD_LABELS;
-  const hash = hashFingerprint(INPUT);
-  const found = find(SERIES, hash, INPUT, labelBytes, labels);
+  const hash = hashFingerprint(fingerprint);
+  const found = find(SERIES, hash, fingerprint, labelBytes, labels);
   if (found != ABSENT) return found;
   const ref = load<u32>(SERIES_COUNT);
   if (ref == REFS_MAX || !reserve(labelBytes, count)) return REGISTER_FULL;
   internPairs(count, ref);
   const series = registryAllocate(<u32>SERIES_PAIRS + (count << 2), 4);
-  copyShort(series, INPUT, <u32>SERIES_FINGERPRINT_BYTES);
+  copyShort(series, fingerprint, <u32>SERIES_FINGERPRINT_BYTES);
   store<u32>(series, count, SERIES_LABELS_COUNT);
   copyShort(series + SERIES_PAIRS, PARSED_LABELS, count << 2);
   const page = SERIES_PAGES + <usize>((ref >> REFS_PER_PAGE_BITS) << 2);
@@ -115,28 +118,25 @@ export function register(labelBytes: u32): u32 {
   return ref;
 }
 
-/**
- * Registers `count` series, each {length of its labels u32, fingerprint, labels} and aligned to 4. Their results replace them, as a list of
- * u32 from `queue` on.
- */
+/** The fields of an entry of a series record (docs/formats/log.md). */
+const ENTRY_FINGERPRINT: usize = 4;
+const ENTRY_LENGTH: usize = 20;
+const ENTRY_LABELS: usize = 24;
+
+/** Registers `count` entries of a series record. Their results replace them, as a list of u32 from `queue` on. */
 export function registerQueued(queue: usize, count: u32): void {
   // In this short loop, the processor waits for many cache misses at once.
   let touched: u32 = 0;
-  for (let i: u32 = 0, entry = queue; i < count; i++, entry += queuedBytes(load<u32>(entry))) {
-    touched |= touch(SERIES, hashFingerprint(entry + 4));
+  for (let i: u32 = 0, entry = queue; i < count; i++, entry += ENTRY_LABELS + load<u32>(entry, ENTRY_LENGTH)) {
+    touched |= touch(SERIES, hashFingerprint(entry + ENTRY_FINGERPRINT));
   }
   store<u32>(INPUT, touched);
   let at = queue;
   for (let i: u32 = 0; i < count; i++) {
-    const labelBytes = load<u32>(at);
-    copyShort(INPUT, at + 4, SERIES_FINGERPRINT_BYTES + labelBytes);
-    store<u32>(queue + (<usize>i << 2), register(labelBytes));
-    at += queuedBytes(labelBytes);
+    const labelBytes = load<u32>(at, ENTRY_LENGTH);
+    store<u32>(queue + (<usize>i << 2), registerAt(at + ENTRY_FINGERPRINT, at + ENTRY_LABELS, labelBytes));
+    at += ENTRY_LABELS + labelBytes;
   }
-}
-
-function queuedBytes(labelBytes: u32): usize {
-  return (4 + SERIES_FINGERPRINT_BYTES + labelBytes + 3) & ~3;
 }
 
 /** Ensures enough memory for a registration, so that it cannot fail halfway. */

@@ -61,6 +61,12 @@ test('the largest query fits beside the reserves, and into the heap of its threa
   fc.assert(property, { numRuns: 1000 });
 });
 
+test('a replay into lanes has a thread for each further processor, up to one for each lane', () => {
+  const planned = (memoryGib: number, processorsCount: number): number =>
+    planMemory(memoryGib * gib, processorsCount).replayThreadsCount;
+  assert.deepEqual([planned(24, 1), planned(24, 2), planned(64, 8), planned(64, 32), planned(1, 32)], [0, 1, 7, 16, 0]);
+});
+
 test('the head grows with the memory, in lanes of at most 2 GiB, and gets threads from eight processors on', () => {
   const planned = (memoryGib: number, processorsCount: number): number[] => {
     const plan = planMemory(memoryGib * gib, processorsCount);

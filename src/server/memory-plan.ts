@@ -60,6 +60,8 @@ export interface MemoryPlan {
   readonly areLanesFixed: boolean;
   /** Threads that register and append for the lanes. With none, the ingester does it. */
   readonly laneThreadsCount: number;
+  /** The same during the replay, which has all processors. The ingester works beside them. */
+  readonly replayThreadsCount: number;
   /** Threads that decode writes while the ingester is busy. */
   readonly frontsCount: number;
   /** Cache of series by the hash of their labels, which speeds up the decoding of writes. The ingester has one, and so has each front. */
@@ -142,7 +144,7 @@ function planLanes(
   headBytes: number,
   processorsCount: number,
   given: number | undefined,
-): Pick<MemoryPlan, 'headBytesMax' | 'lanesCount' | 'areLanesFixed' | 'laneThreadsCount'> {
+): Pick<MemoryPlan, 'headBytesMax' | 'lanesCount' | 'areLanesFixed' | 'laneThreadsCount' | 'replayThreadsCount'> {
   const threadsCount = Math.floor(processorsCount / processorsPerLaneThread);
   // Each lane has tables of its own, so a small head has few.
   const wanted = Math.max(headBytes / laneBytesMax, Math.min(threadsCount, headBytes / (256 * mib)), 1);
@@ -161,6 +163,7 @@ function planLanes(
     areLanesFixed: given !== undefined,
     // A single thread would only make the ingester wait.
     laneThreadsCount: laneThreadsCount > 1 ? laneThreadsCount : 0,
+    replayThreadsCount: lanesCount > 1 ? Math.min(processorsCount - 1, lanesCount) : 0,
   };
 }
 

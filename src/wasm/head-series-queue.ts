@@ -1,14 +1,15 @@
-// Series that wait in a head's memory to be registered by one call of its kernel, which another thread may make.
-import { extentBytes, fingerprintBytes, type HeadCall, type HeadKernel, labelBytesMax } from './head-kernel.ts';
+// Series that wait in a head's memory to be registered by one call of its kernel, which another thread may make. They have the form of a
+// series record (docs/formats/log.md), so that a record is copied without a look at its labels.
+import { align4, extentBytes, type HeadCall, type HeadKernel, labelBytesMax, seriesEntry } from './head-kernel.ts';
 
-/** An entry is {length of the labels u32, fingerprint, labels}, aligned to 4 (kernels/head/registry.ts). */
-const labelsOffset = 4 + fingerprintBytes;
+/** The kernel reads whole words, and so beyond the last label. */
+const entriesBytesMax = extentBytes - 8;
 
 export class SeriesQueue {
   readonly #address: number;
   /** Entries are collected here first: V8 copies to shared memory byte by byte, unless source and target are aligned alike. */
   readonly #bytes = new Uint8Array(extentBytes);
-  readonly #words = new Uint32Array(this.#bytes.buffer);
+  readonly #view = new DataView(this.#bytes.buffer);
   readonly #shared: Uint32Array;
   #end = 0;
   #count = 0;
@@ -22,7 +23,7 @@ export class SeriesQueue {
   /** Copies the series to the head's memory, and returns the call that registers them; undefined if there are none. */
   prepareCall(): HeadCall | undefined {
     if (this.#count === 0) return undefined;
-    this.#shared.set(this.#words.subarray(0, this.#end >> 2));
+    this.#shared.set(new Uint32Array(this.#bytes.buffer, 0, align4(this.#end) / 4));
     return { name: 'registerQueued', first: this.#address, second: this.#count };
   }
 
@@ -36,12 +37,21 @@ export class SeriesQueue {
     // The kernel refuses a series without labels, as it would one with too many.
     const length = labels.length > labelBytesMax ? 0 : labels.length;
     const at = this.#end;
-    if (at + labelsOffset + length > extentBytes) return false;
-    this.#words[at >> 2] = length;
-    this.#bytes.set(fingerprint, at + 4);
-    if (length > 0) this.#bytes.set(labels, at + labelsOffset);
-    this.#end = (at + labelsOffset + length + 3) & ~3;
+    if (at + seriesEntry.labels + length > entriesBytesMax) return false;
+    this.#bytes.set(fingerprint, at + seriesEntry.fingerprint);
+    this.#view.setUint32(at + seriesEntry.length, length, true);
+    if (length > 0) this.#bytes.set(labels, at + seriesEntry.labels);
+    this.#end = at + seriesEntry.labels + length;
     this.#count++;
+    return true;
+  }
+
+  /** Adds `count` whole entries of a record. Returns false if there is no room. */
+  addEntries(entries: Uint8Array, count: number): boolean {
+    if (this.#end + entries.length > entriesBytesMax) return false;
+    this.#bytes.set(entries, this.#end);
+    this.#end += entries.length;
+    this.#count += count;
     return true;
   }
 

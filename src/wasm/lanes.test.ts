@@ -15,9 +15,9 @@ const labelsOf = (series: number, padding = 0): Uint8Array =>
   encodeLabels(Labels.of({ __name__: 'm', series: String(series).padEnd(padding) }));
 
 function registerAll(head: Lanes, all: readonly Uint8Array[]): Uint32Array {
-  return head.registerAll((add) => {
-    for (const labels of all) add(labels, pages.fingerprint(labels));
-  });
+  const registration = head.registration();
+  for (const labels of all) registration.add(labels, pages.fingerprint(labels));
+  return registration.finish();
 }
 
 /** Rows as [reference, timestamps]. A value is its timestamp. */
@@ -89,6 +89,32 @@ test('more series than a queue holds are registered in their order, and bad ones
   );
   assert.equal(head.stats().seriesCount, 100);
   assert.deepEqual([refs[2] as number, 400, rejectedRef].map(head.registered()), [true, false, false]);
+});
+
+test('a record gives the references that its series would get one by one, in any order of lanes', () => {
+  const all = [
+    labelsOf(1, 200_000),
+    ...Array.from({ length: 3000 }, (_, at) => labelsOf(at, at % 50 === 0 ? 40_000 : at % 7)),
+  ];
+  all.splice(1000, 0, Uint8Array.of(5, 1), labelsOf(2, 200_000), labelsOf(3, 131_000));
+  const byLane = all.toSorted((a, b) => (pages.fingerprint(a)[1] as number) - (pages.fingerprint(b)[1] as number));
+  for (const series of [all, byLane]) {
+    const [head, plain] = [0, 1].map(() => new Lanes(module, { bytesMax: 64 * mib, lanesCount: 4 })) as [Lanes, Lanes];
+    const entries = series.flatMap((labels) => [
+      new Uint8Array(4),
+      pages.fingerprint(labels).slice(),
+      new Uint8Array(Uint32Array.of(labels.length).buffer),
+      labels,
+    ]);
+    const registration = head.registration();
+    registration.addRecord(Buffer.concat(entries));
+    const refs = registration.finish();
+    assert.deepEqual(refs, registerAll(plain, series));
+    const reader = new LanesReader(module, head.memories);
+    for (const [at, ref] of refs.entries())
+      if (ref !== rejectedRef) assert.deepEqual(reader.labelBytes(ref), series[at]);
+    assert.equal(refs.filter((ref) => ref === rejectedRef).length, 3);
+  }
 });
 
 test('if one lane has no memory, no lane takes its samples', () => {

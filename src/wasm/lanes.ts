@@ -5,7 +5,7 @@
 // Invariants:
 // - A generation has the same slot in all lanes.
 // - An append changes all lanes or none.
-// - Every method is synchronous. Threads may do the work of the lanes (`LaneRunner`), but only while the writer waits for them.
+// - Every method is synchronous. Threads may do the work of the lanes (`LaneRunner`), but only until the method returns.
 //
 // A batch is staged in a head without series, the desk, and divided from there. A single lane is its own desk, and nothing is copied.
 import { assert, mib, present } from '../base/index.ts';
@@ -19,6 +19,7 @@ import {
 } from './head-contract.ts';
 import { type HeadCall, headBytesMin } from './head-kernel.ts';
 import { Head, type HeadOptions } from './head.ts';
+import { laneOf, refOf, Registration, type RunCalls } from './lanes-registration.ts';
 import type { SampleBatch } from './sample-batch.ts';
 
 export const lanesMax = 32;
@@ -33,11 +34,13 @@ export interface LaneWork {
   readonly threadsCount: number;
   /** Makes a call in the writer's own thread. */
   readonly make: (lane: number, call: HeadCall) => void;
+  /** What the writer has to do while the calls are made. If it throws, the calls still end first. */
+  readonly meanwhile?: (() => void) | undefined;
 }
 
 /** Has other threads make calls of kernels. */
 export interface LaneRunner {
-  /** Returns when all calls have ended. Returns false if there are no threads now; then it has made none. */
+  /** Returns when all calls have ended. Returns false if there are no threads now; then it has done nothing. */
   run(work: LaneWork): boolean;
 }
 
@@ -46,9 +49,6 @@ export interface LanesOptions extends HeadOptions {
   readonly lanesCount: number;
   readonly runner?: LaneRunner | undefined;
 }
-
-/** Takes a series for `registerAll`, as `register` does. */
-export type AddSeries = (labels: Uint8Array, fingerprint: Uint8Array) => void;
 
 /** A lane in which its rows of the batch are staged. */
 interface Share {
@@ -88,20 +88,13 @@ export class Lanes {
     return this.#heads[lane] as Head;
   }
 
-  /** The partition is the first two bytes of the fingerprint, little-endian. */
-  #laneOf(fingerprint: Uint8Array): number {
-    return (fingerprint[1] as number) >> (8 - this.#bits);
-  }
-
-  #refOf(lane: number, ownRef: number): number {
-    return (ownRef << this.#bits) | lane;
-  }
-
-  #run(calls: readonly (HeadCall | undefined)[], threadsCount: number): void {
+  /** `meanwhile` may only read the lanes, as any reader does. It is called while threads make the calls, or after them. */
+  #run(calls: readonly (HeadCall | undefined)[], threadsCount: number, meanwhile?: () => void): void {
     const make = (lane: number, call: HeadCall): void => this.#head(lane).run(call);
-    if (threadsCount > 1 && this.#bits > 0 && this.#runner?.run({ memories: this.memories, calls, threadsCount, make }))
-      return;
+    const work = { memories: this.memories, calls, threadsCount, make, meanwhile };
+    if (threadsCount > 1 && this.#bits > 0 && this.#runner?.run(work)) return;
     for (const [lane, call] of calls.entries()) if (call) make(lane, call);
+    meanwhile?.();
   }
 
   // ---- series and generations; see Head for the methods without a comment ----
@@ -111,42 +104,17 @@ export class Lanes {
   }
 
   register(labels: Uint8Array, fingerprint: Uint8Array): number {
-    const lane = this.#laneOf(fingerprint);
-    return this.#refOf(lane, this.#head(lane).register(labels, fingerprint));
+    const lane = laneOf(fingerprint, this.#bits);
+    return refOf(lane, this.#head(lane).register(labels, fingerprint), this.#bits);
   }
 
   /**
-   * Registers the series that `list` adds, and returns their references; `rejectedRef` for those for which `register` would throw
-   * HEAD_BAD_LABELS. Throws HEAD_MEMORY_FULL; some of them may be registered then.
+   * Begins to register many series. It must be finished before the next one begins. `meanwhile` is called once or more, and may read the
+   * series and the staged batch. Throws HEAD_MEMORY_FULL.
    */
-  registerAll(list: (add: AddSeries) => void): Uint32Array<ArrayBuffer> {
-    const queues = this.#heads.map((head) => head.emptyQueue());
-    const refs: number[] = [];
-    /** The lane of each series in the queues. */
-    const waiting: number[] = [];
-    const registerWaiting = (): void => {
-      this.#run(
-        queues.map((queue) => queue.prepareCall()),
-        Math.floor(waiting.length / seriesPerThread),
-      );
-      const takenCounts = queues.map(() => 0);
-      for (const lane of waiting.splice(0)) {
-        const ownRef = this.#head(lane).queuedRef((takenCounts[lane] as number)++);
-        refs.push(ownRef === rejectedRef ? ownRef : this.#refOf(lane, ownRef));
-      }
-      for (const queue of queues) queue.clear();
-    };
-    list((labels, fingerprint) => {
-      const lane = this.#laneOf(fingerprint);
-      const queue = present(queues[lane], 'queue');
-      if (!queue.add(labels, fingerprint)) {
-        registerWaiting();
-        queue.add(labels, fingerprint);
-      }
-      waiting.push(lane);
-    });
-    registerWaiting();
-    return new Uint32Array(refs);
+  registration(meanwhile?: () => void): Registration {
+    const run: RunCalls = (calls, count, work) => this.#run(calls, Math.floor(count / seriesPerThread), work);
+    return new Registration(this.#heads, run, meanwhile);
   }
 
   /** A test for the references that are registered now. */
@@ -269,17 +237,21 @@ export class Lanes {
     }
   }
 
-  /** `takeCells` first gets the `stagedCells`, lane by lane. That saves dividing the batch twice. */
-  append(slot: number, takeCells?: (cells: Float64Array) => void): AppendOutcome {
+  /**
+   * `meanwhile` may read the series and the staged batch, of which it gets the share of each lane. If it throws, the batch has been
+   * appended.
+   */
+  append(slot: number, meanwhile?: (lanes: readonly Pick<Head, 'stagedCells'>[]) => void): AppendOutcome {
     if (this.#bits === 0) {
-      takeCells?.(this.#desk.stagedCells());
-      return this.#desk.append(slot);
+      const outcome = this.#desk.append(slot);
+      meanwhile?.(this.#heads);
+      return outcome;
     }
     const shares = this.#divide();
-    for (const { head } of shares) takeCells?.(head.stagedCells());
     const calls: (HeadCall | undefined)[] = this.#heads.map(() => undefined);
     for (const { lane, head } of shares) calls[lane] = head.reserveAppend(slot);
-    this.#run(calls, Math.floor(this.staged.samplesCount / samplesPerThread));
+    const threadsCount = Math.floor(this.staged.samplesCount / samplesPerThread);
+    this.#run(calls, threadsCount, meanwhile && (() => meanwhile(shares.map(({ head }) => head))));
     let [appended, duplicates] = [0, 0];
     const firstUsed: number[] = [];
     const lateRows: number[] = [];
@@ -287,7 +259,7 @@ export class Lanes {
       const outcome = head.appendOutcome();
       appended += outcome.appended;
       duplicates += outcome.duplicates;
-      for (const ownRef of outcome.firstUsed) firstUsed.push(this.#refOf(lane, ownRef));
+      for (const ownRef of outcome.firstUsed) firstUsed.push(refOf(lane, ownRef, this.#bits));
       for (const row of outcome.lateRows) lateRows.push(rows[row] as number);
     }
     return { appended, duplicates, firstUsed: new Uint32Array(firstUsed), lateRows: new Uint32Array(lateRows) };

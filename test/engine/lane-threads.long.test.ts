@@ -33,11 +33,12 @@ class ThreadedHead {
   ownCallsCount = 0;
   #scrapesCount = 0;
 
-  constructor(spawn: () => WorkerHandle) {
+  constructor(spawn: () => WorkerHandle, count = 3) {
     this.threads = new LaneThreads({
       clock: this.clock,
       log: quietLog,
-      count: 3,
+      count,
+      countMax: 4,
       spawn: () => this.handles[this.handles.push(spawn()) - 1] as WorkerHandle,
       onFatal: (error) => this.fatal.push(error),
     });
@@ -55,7 +56,7 @@ class ThreadedHead {
   }
 
   /** Half of its series are new. */
-  scrape(): void {
+  scrape(meanwhile?: () => void): void {
     const scrape = this.#scrapesCount++;
     const refs = this.#register((scrape * seriesCount) / 2, seriesCount);
     this.head.stageCopy({
@@ -64,17 +65,17 @@ class ThreadedHead {
       timestampsMs: new BigInt64Array(seriesCount).fill(BigInt(scrape)),
       valueBits: new BigUint64Array(seriesCount),
     });
-    assert.equal(this.head.append(this.slot).appended, seriesCount);
+    assert.equal(this.head.append(this.slot, meanwhile).appended, seriesCount);
   }
 
   #register(first: number, count: number): Uint32Array {
-    return this.head.registerAll((add) => {
-      for (let series = first; series < first + count; series++) {
-        // Long enough that the threads grow the memory.
-        const labels = encodeLabels(Labels.of({ series: String(series).padEnd(600) }));
-        add(labels, pages.fingerprint(labels));
-      }
-    });
+    const registration = this.head.registration();
+    for (let series = first; series < first + count; series++) {
+      // Long enough that the threads grow the memory.
+      const labels = encodeLabels(Labels.of({ series: String(series).padEnd(600) }));
+      registration.add(labels, pages.fingerprint(labels));
+    }
+    return registration.finish();
   }
 
   async scrapeUntil(isDone: () => boolean): Promise<void> {
@@ -114,6 +115,22 @@ test('threads register and append, and end when they are idle', async (context) 
   await threaded.clock.advance(10 * minuteMs);
   threaded.threads.tick();
   assert.deepEqual(await Promise.all(threaded.handles.map(({ ended }) => ended)), [undefined, undefined, undefined]);
+});
+
+test('a replay gets threads on a node that otherwise has none, and gives them back', async (context) => {
+  const threaded = new ThreadedHead(realThreads(context), 0);
+  threaded.scrape();
+  assert.equal(threaded.handles.length, 0);
+  await threaded.threads.withAll(async () => {
+    await threaded.scrapeUntil(() => threaded.callsCount - threaded.ownCallsCount > 100 && threaded.ownCallsCount > 0);
+    // The threads must have ended their calls when the error arrives, or the next scrape would change the lanes beside them.
+    for (let count = 0; count < 5; count++)
+      assert.throws(() => threaded.scrape(assert.fail), { code: 'ERR_ASSERTION' });
+  });
+  assert.deepEqual(await Promise.all(threaded.handles.map(({ ended }) => ended)), Array.from({ length: 4 }));
+  threaded.scrape();
+  assert.equal(threaded.handles.length, 4);
+  threaded.check();
 });
 
 test('a call that fails in a thread ends the process', async (context) => {

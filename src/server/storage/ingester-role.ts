@@ -40,6 +40,7 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
       headBytesMax: memory.headBytesMax,
       lanesCount: memory.lanesCount,
       laneThreadsCount: memory.laneThreadsCount,
+      replayThreadsCount: memory.replayThreadsCount,
       ...(memory.areLanesFixed ? { seriesForLanes: 0 } : {}),
       pendingBytesMax: memory.pendingBytesMax,
       wire: { cacheBytesMax: memory.seriesCacheBytesMax, decompressedBytesMax: memory.requestBytesMax },

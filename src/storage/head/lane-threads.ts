@@ -1,5 +1,5 @@
 // Threads that register and append for the lanes of the ingester's heads. They own nothing: the ingester prepares a call in each lane, and
-// blocks until all are made. So generations, the WAL and readers keep the rules of a single thread, and a replay gains as much as a write.
+// changes nothing until all are made. So generations, the WAL and readers keep the rules of a single thread.
 //
 // The threads start with the first work that is worth them, and end when there has been none for a while. The ingester makes every call
 // that no thread takes. It therefore never depends on one, unless that dies in the middle of a call.
@@ -19,7 +19,9 @@ type LaneHandlers = {
 export interface LaneThreadsOptions {
   readonly clock: Clock;
   readonly log: Log;
+  /** The threads at usual times, which may be none, and within `withAll`. */
   readonly count: number;
+  readonly countMax: number;
   /** Starts a thread that calls `serveLanes`. */
   readonly spawn: () => WorkerHandle;
   readonly onFatal: (error: unknown) => void;
@@ -45,22 +47,51 @@ export class LaneThreads implements LaneRunner {
   #usedMs = 0;
   /** A thread has died. New ones start after the next `tick`, so that a lasting cause does not keep the node busy. */
   #isResting = false;
+  #hasAll = false;
 
   constructor(options: LaneThreadsOptions) {
     this.#options = options;
   }
 
-  run({ memories, calls, threadsCount, make }: LaneWork): boolean {
-    if (this.#isResting) return false;
+  get #count(): number {
+    return this.#hasAll ? this.#options.countMax : this.#options.count;
+  }
+
+  /** Gives `work` all processors: there are more threads, and the ingester makes calls too. The threads end with it. */
+  async withAll<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.stop();
+    this.#hasAll = true;
+    try {
+      return await work();
+    } finally {
+      this.#hasAll = false;
+      this.stop();
+    }
+  }
+
+  run(work: LaneWork): boolean {
+    const { memories, calls, threadsCount, meanwhile } = work;
+    if (this.#isResting || this.#count === 0) return false;
     this.#usedMs = this.#options.clock.monotonicMs();
     const { head, isKnown } = this.#heads.find((each) => each.memories === memories) ?? this.#attach(memories);
     if (!isKnown) return false;
+    this.#board.offer(head, calls, threadsCount);
+    try {
+      meanwhile?.();
+    } finally {
+      this.#finish(head, work);
+    }
+    return true;
+  }
+
+  #finish(head: number, { calls, make }: LaneWork): void {
     const board = this.#board;
-    board.offer(head, calls, threadsCount);
-    let isDone = board.waitForEnd(patienceMs);
-    if (!isDone) for (const lane of calls.keys()) board.take(head, lane, (call) => make(lane, call));
+    // From the last lane, because the first thread begins with the first one.
+    if (this.#hasAll || !board.waitForEnd(patienceMs))
+      for (let lane = calls.length - 1; lane >= 0; lane--) board.take(head, lane, (call) => make(lane, call));
+    let isDone = false;
     for (let seconds = 0; !isDone && seconds < secondsUntilLost; seconds++) isDone = board.waitForEnd(secondMs);
-    if (isDone && !board.hasFailed) return true;
+    if (isDone && !board.hasFailed) return;
     const error = new TimbalaError(
       'LANE_FAILED',
       'a thread failed while it changed the head; the next start replays the WAL',
@@ -70,7 +101,7 @@ export class LaneThreads implements LaneRunner {
   }
 
   #attach(memories: Memories): { readonly head: number; readonly isKnown: boolean } {
-    while (this.#threads.length < this.#options.count) this.#start();
+    while (this.#threads.length < this.#count) this.#start();
     const told = { head: ++this.#lastHead, memories, isKnown: false };
     this.#heads = [...this.#heads, told].slice(-headsMax);
     Promise.any(this.#threads.map(({ peer }) => peer.call('attach', { head: told.head, memories }))).then(
@@ -83,7 +114,7 @@ export class LaneThreads implements LaneRunner {
   #start(): void {
     const handle = this.#options.spawn();
     const peer = new RpcPeer<LaneHandlers>(handle.channel);
-    peer.notify('begin', { board: this.#board.buffer, share: this.#threads.length / this.#options.count });
+    peer.notify('begin', { board: this.#board.buffer, share: this.#threads.length / this.#count });
     this.#threads.push({ handle, peer });
     void handle.ended.then((error) => {
       peer.close('the thread has ended');

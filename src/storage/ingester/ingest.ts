@@ -253,15 +253,15 @@ function registerNew(
 ): Uint32Array {
   const { newSeriesCount, refs: refsOfRows } = batch;
   const accepted: number[] = [];
-  const refs = head.registerAll((add) => {
-    for (let i = 0; i < newSeriesCount; i++) {
-      const labels = batch.newSeriesLabels(i);
-      if (admission.accepts(i, labels)) {
-        accepted.push(i);
-        add(labels, admission.fingerprints[i] as Uint8Array);
-      } else refsOfRows[batch.newSeriesRow(i)] = rejectedRef;
-    }
-  });
+  const registration = head.registration();
+  for (let i = 0; i < newSeriesCount; i++) {
+    const labels = batch.newSeriesLabels(i);
+    if (admission.accepts(i, labels)) {
+      accepted.push(i);
+      registration.add(labels, admission.fingerprints[i] as Uint8Array);
+    } else refsOfRows[batch.newSeriesRow(i)] = rejectedRef;
+  }
+  const refs = registration.finish();
   for (let at = 0; at < accepted.length; at++) {
     const i = accepted[at] as number;
     if (refs[at] !== rejectedRef) {

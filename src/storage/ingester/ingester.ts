@@ -401,14 +401,14 @@ export class Ingester {
       },
       isFull: (generation) => isHeadFull(this.#limits, generation),
       isClosing: () => this.#closing,
-      onAppended: (live) => this.activeSeries.noteCopied(live),
+      onStaged: (live) => this.activeSeries.noteCopied(live),
       onWritten: written && ((cells) => written.add(cells)),
     });
     this.#generations.isApartReserved = segments.length > 0;
     // The constructor must return first.
     await Promise.resolve();
     try {
-      const report = await replay.run();
+      const report = await (this.#laneThreads?.withAll(() => replay.run()) ?? replay.run());
       this.#recoveredPosition = Math.max(this.#recoveredPosition, replay.lastSequence);
       if (written) this.#replayedCells = written.toArray();
       this.#replayTarget = replay.target;
@@ -562,6 +562,7 @@ function laneThreadsOf(
   { spawn, clock, log, onFatal }: IngesterOptions,
   limits: IngesterLimits,
 ): LaneThreads | undefined {
-  const count = limits.laneThreadsCount;
-  return spawn && count > 0 ? new LaneThreads({ clock, log, onFatal, count, spawn: () => spawn('lane') }) : undefined;
+  const { laneThreadsCount: count, replayThreadsCount: countMax } = limits;
+  if (!spawn || count + countMax === 0) return undefined;
+  return new LaneThreads({ clock, log, onFatal, count, countMax, spawn: () => spawn('lane') });
 }

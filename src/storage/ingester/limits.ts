@@ -10,8 +10,9 @@ export interface IngesterLimits extends LaneLimits {
   readonly generationLogBytesMax: number;
   readonly generationAgeMsMax: number;
   readonly headShareMax: number;
-  /** Threads that work for the lanes of a head, if it has several. */
+  /** Threads that work for the lanes of a head, if it has several: for writes, and for the replay. */
   readonly laneThreadsCount: number;
+  readonly replayThreadsCount: number;
   readonly segmentBytesMax: number;
   /** Above this many WAL bytes that wait for a sync, writes are refused with LANE_BUSY. */
   readonly pendingBytesMax: number;
@@ -33,6 +34,7 @@ export const defaultIngesterLimits: IngesterLimits = {
   lanesCount: 1,
   seriesForLanes: 2_000_000,
   laneThreadsCount: 0,
+  replayThreadsCount: 0,
   segmentBytesMax: 64 * mib,
   pendingBytesMax: 64 * mib,
   lingerMs: 1,

@@ -39,16 +39,25 @@ export interface ReplayOptions {
   readonly flushPartly: (generation: Generation) => Promise<void>;
   readonly isFull: (generation: Generation) => boolean;
   readonly isClosing: () => boolean;
-  /** Called for each batch of samples, while they are staged. */
-  readonly onAppended: (live: LiveHead) => void;
+  /** Called for each batch of samples, while it is staged. Threads may be changing the head, so it may only read. */
+  readonly onStaged: (live: LiveHead) => void;
   /** Called with the cells of all samples that clients wrote (Head.stagedCells). */
   readonly onWritten: ((cells: Float64Array) => void) | undefined;
+}
+
+interface BatchSort {
+  /** Clients wrote its samples. */
+  readonly areWritten: boolean;
+  /** It defines series. */
+  readonly areNew: boolean;
 }
 
 export class Replay {
   readonly #options: ReplayOptions;
   #target: Generation | undefined;
   #isTargetEmpty = true;
+  /** The head whose staged batch `onStaged` has yet to see. */
+  #unnoted: LiveHead | undefined;
   readonly #series: ReplayedSeries;
   #samplesCount = 0;
   #sizeBytes = 0;
@@ -85,6 +94,7 @@ export class Replay {
     this.#progressDueMs = startMs + progressIntervalMs;
     const generations = new Set(begun.map(({ generation }) => generation));
     for (const generation of generations) await this.#replayGeneration(generation, begun);
+    this.#noteStaged();
     if (this.#lostRowsCount > 0) this.#reportLostRows();
     for (const { path, framesCount } of this.#options.missing) {
       const known = framesCount > 0 ? ` (its generation had ${framesCount} frames on disk)` : '';
@@ -162,6 +172,7 @@ export class Replay {
   async #continueInNewHead(size: number): Promise<void> {
     const full = this.#target;
     if (!full) return;
+    this.#noteStaged();
     this.#target = undefined;
     await this.#options.flushPartly(full);
     this.#series.forgetHead();
@@ -174,29 +185,43 @@ export class Replay {
     const target = this.#target;
     if (!target) return;
     const records: SampleRecord[] = [];
-    // A reference means one series in a whole generation, so series may be defined ahead of earlier samples.
+    const definitions: LogFrame[] = [];
     for (const frame of frames) {
       const { type, payload, place } = frame;
       if (type === frameTypes.series || type === frameTypes.packedSeries) {
-        this.#series.define(frame, target.live.head);
+        definitions.push(frame);
       } else if (holdsSamples(frame)) {
         records.push(splitSampleRecord(payload));
       } else if (type !== frameTypes.end) {
         throw newerFormat({ kind: 'LOG', path: place.path, found: `a frame of type ${type}`, known: newestLogVersion });
       }
     }
+    // A reference means one series in a whole generation, so series may be defined ahead of earlier samples.
+    this.#series.define(definitions, target.live.head, () => this.#noteStaged());
+    this.#noteStaged();
     const areWritten = frames.some(({ type }) => type === frameTypes.samples);
-    if (records.length > 0) this.#append(target, records, areWritten);
+    if (records.length > 0) this.#append(target, records, { areWritten, areNew: definitions.length > 0 });
   }
 
-  #append({ live, slot }: Generation, records: readonly SampleRecord[], areWritten: boolean): void {
+  #noteStaged(): void {
+    const live = this.#unnoted;
+    this.#unnoted = undefined;
+    if (live) this.#options.onStaged(live);
+  }
+
+  #append({ live, slot }: Generation, records: readonly SampleRecord[], { areWritten, areNew }: BatchSort): void {
     const { head } = live;
     const { refs } = head.decodeRecords(records.map(({ samples }) => samples));
     const lostRowsCount = this.#series.translate(refs, head);
     const bodies = records.flatMap((record) => this.#series.translateBodies(record.bodies));
     if (bodies.length > 0) head.keepBodies(slot, bodies);
-    const { appended, duplicates } = head.append(slot, areWritten ? this.#options.onWritten : undefined);
-    this.#options.onAppended(live);
+    const { onWritten } = this.#options;
+    const { appended, duplicates } = head.append(slot, (lanes) => {
+      if (areWritten && onWritten) for (const lane of lanes) onWritten(lane.stagedCells());
+      this.#unnoted = live;
+      // New series are the most work to note. More usually follow, and to register those gives the threads more time than this append.
+      if (!areNew) this.#noteStaged();
+    });
     this.#samplesCount += appended + duplicates;
     this.#lostRowsCount += lostRowsCount;
   }

@@ -1,12 +1,12 @@
 // Maps the series references of one WAL generation to references of the present head. The head may hold only some of these series. For the
 // others, this class remembers the frame that defines them, and reads it again when needed. It takes 8 bytes for each series.
-import { TimbalaError } from '../../base/index.ts';
+import { discardIfLarge, TimbalaError } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import { type Lanes, type SeriesBody, unknownRef } from '../../wasm/index.ts';
 import { frameTypes } from '../log/frame.ts';
 import { type FramePlace, type LogFrame, readFrameAgain } from '../log/log-reader.ts';
 import { unpackSeries } from '../log/series-record.ts';
-import { registerRecord } from './register-record.ts';
+import { type RegisteredRecord, registerRecord } from './register-record.ts';
 
 const noFrame = 0;
 
@@ -36,10 +36,26 @@ export class ReplayedSeries {
     this.#refs.fill(unknownRef);
   }
 
-  /** Registers the series that a frame defines. Throws LOG_SERIES_CORRUPT. Also throws HEAD_MEMORY_FULL; then it can be called again. */
-  define(frame: LogFrame, head: Lanes): void {
-    const { recordRefs, ownRefs } = registerRecord(head, recordOf(frame));
-    const number = this.#places.push(frame.place);
+  /**
+   * Registers the series that these frames define. While threads do that for one frame, it unpacks the next one and calls `meanwhile`.
+   * Throws LOG_SERIES_CORRUPT. Also throws HEAD_MEMORY_FULL; then it can be called again.
+   */
+  define(frames: readonly LogFrame[], head: Lanes, meanwhile: () => void): void {
+    let next: Uint8Array | undefined;
+    for (const [index, frame] of frames.entries()) {
+      const [record, following] = [next ?? recordOf(frame), frames[index + 1]];
+      next = undefined;
+      const prepare = (): void => {
+        next ??= following && recordOf(following);
+        meanwhile();
+      };
+      this.#note(frame.place, registerRecord(head, record, { meanwhile: prepare }));
+      if (record !== frame.payload) discardIfLarge(record);
+    }
+  }
+
+  #note(place: FramePlace, { recordRefs, ownRefs }: RegisteredRecord): void {
+    const number = this.#places.push(place);
     for (let i = 0; i < recordRefs.length; i++) {
       const ref = recordRefs[i] as number;
       if (ref >= this.#refs.length) this.#grow(ref + 1);
@@ -100,7 +116,7 @@ export class ReplayedSeries {
           `${place.path}, offset ${place.offset}: a frame could be read before, but not now; check the disk, and start the node again`,
         );
       }
-      const { recordRefs, ownRefs } = registerRecord(head, recordOf(again), wanted);
+      const { recordRefs, ownRefs } = registerRecord(head, recordOf(again), { wanted });
       for (const [i, ref] of recordRefs.entries()) this.#refs[ref] = ownRefs[i] as number;
     }
   }

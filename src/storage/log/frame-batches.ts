@@ -5,8 +5,8 @@ import { kib } from '../../base/index.ts';
 import { frameTypes } from './frame.ts';
 import type { GenerationReader, LogFrame } from './log-reader.ts';
 
-/** About 25,000 samples or 4,000 series. New writes wait for a whole batch. Only a single frame may be larger. */
-export const batchBytesMax = 128 * kib;
+/** About 50,000 samples or 8,000 series. New writes wait for a whole batch. Only a single frame may be larger. */
+export const batchBytesMax = 256 * kib;
 
 export const holdsSamples = ({ type }: LogFrame): boolean =>
   type === frameTypes.samples || type === frameTypes.copiedSamples;
