@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { gib, hourMs, secondMs } from '../src/base/index.ts';
 import { type LaunchOptions, onCores, removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import { timbalaLaunch } from '../test/support/servers.ts';
-import { directoryBytes, threadsOf, type ThreadUsage } from '../test/support/usage.ts';
+import { directoryBytes, type ThreadUsage, usageDuring } from '../test/support/usage.ts';
 import { openClient } from './load/client.ts';
 import { selectorOf, selectorsOfAll, sendScrape, seriesPerScrape } from './load/fleet.ts';
 import { post } from './node-calls.ts';
@@ -13,8 +13,6 @@ import { pathOf, timedRequest } from './query.ts';
 import { progress, type Row } from './report.ts';
 import { type BenchOptions, loadEndMs, Measurements, scaled, scrapeIntervalMs, turns, type Version } from './run.ts';
 
-/** Threads that end take their time with them, so they are looked at this often. */
-const lookMs = 100;
 /** Threads with less of a phase's CPU time are not listed. */
 const listedShareMin = 0.02;
 const seriesPerCount = 100_000;
@@ -42,20 +40,6 @@ function united(phases: readonly Usage[]): Usage {
     }
   }
   return sums;
-}
-
-async function usageDuring(pid: number, work: () => Promise<unknown>): Promise<Usage> {
-  const before = threadsOf(pid);
-  const usage = new Map<string, ThreadUsage>();
-  const look = (): void => {
-    for (const [id, { name, cpuSeconds }] of threadsOf(pid)) {
-      usage.set(id, { name, cpuSeconds: cpuSeconds - (before.get(id)?.cpuSeconds ?? 0) });
-    }
-  };
-  const timer = setInterval(look, lookMs);
-  await work().finally(() => clearInterval(timer));
-  look();
-  return usage;
 }
 
 class CapacityRun {

@@ -1,5 +1,5 @@
 // R2: what a member with two million series takes from SIGKILL until it is ready. Unlike a single node (replay.ts), it also finds the
-// cells of its WAL. It is the only member, so no other can supply a sample that it has lost.
+// cells of its WAL. It is the only member, so no other can supply a sample that it has lost. It then lists labels as Grafana's editor does.
 //
 // The oldest version writes the WAL once, and every restart begins with a copy of it.
 import { cpSync, readdirSync, rmSync } from 'node:fs';
@@ -7,10 +7,11 @@ import { join } from 'node:path';
 import { gib, hourMs, present, secondMs } from '../src/base/index.ts';
 import { LocalNode } from '../test/support/local-cluster.ts';
 import { freePort } from '../test/support/ports.ts';
-import { removeDirectory } from '../test/support/processes.ts';
+import { removeDirectory, type ServerProcess } from '../test/support/processes.ts';
+import { cpuMeter } from '../test/support/usage.ts';
 import { countAll } from './capacity.ts';
 import { sendScrape, seriesPerScrape } from './load/fleet.ts';
-import { metricOf } from './node-calls.ts';
+import { metricOf, post } from './node-calls.ts';
 import { progress, type Row } from './report.ts';
 import { type BenchOptions, Measurements, scaled, scrapeIntervalMs, turns, type Version } from './run.ts';
 
@@ -27,6 +28,20 @@ async function load({ url }: LocalNode, targetsCount: number, connections: numbe
     await sendScrape(url, { targetsCount, scrape, timeMs, connections });
   }
   return timeMs;
+}
+
+const lists = { 'label names': 'labels', 'values of job': 'label/job/values' };
+
+/** The CPU time of all threads but the compactor, which may be flushing. The range cuts the samples, and moves with each request. */
+async function listCpuMs({ url, pid }: ServerProcess, path: string, endMs: number): Promise<number> {
+  let cpuMs = 0;
+  for (const agoMs of [60_000, 59_000, 58_000]) {
+    const meter = cpuMeter(pid, (thread) => thread !== 'compactor');
+    const answer = await fetch(`${url}/api/v1/${path}?start=${(endMs - agoMs) / secondMs}&end=${endMs / secondMs}`);
+    if (!/"(job|shop)"/.test(await answer.text())) throw new Error(`${path} lacks the job`);
+    cpuMs = meter();
+  }
+  return cpuMs;
 }
 
 /** The directory itself stays: a member would take a new one for another store. */
@@ -74,9 +89,21 @@ export async function benchRestart(
     // This includes the node's own metrics.
     const replayedCount = await metricOf([node.url], 'timbala_replay_samples');
     if (replayedCount < sentCount) throw new Error(`${version.name} replayed ${replayedCount} of ${sentCount} samples`);
-    // Queries of all series take longer than the restart, so only this checkout answers them, once.
+    const measureLists = async (place: string): Promise<void> => {
+      for (const [name, path] of Object.entries(lists))
+        measurements.add(
+          `R2 a repeated list of ${name}, ${place}`,
+          'ms',
+          version.name,
+          await listCpuMs(node, path, endMs),
+        );
+    };
+    await measureLists('during the flush');
+    // The flush and queries of all series take longer than the restart, so only this checkout gets them, once.
     if (version === versions[0] && !isCounted) {
       isCounted = true;
+      await post(node.url, '/internal/flush');
+      await measureLists('from data files');
       const foundCount = await countAll(node, targetsCount, scrapesCount, endMs);
       if (foundCount !== sentCount) throw new Error(`${version.name} has ${foundCount} of ${sentCount} samples`);
     }

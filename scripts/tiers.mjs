@@ -99,4 +99,6 @@ export const nightlyStages = (seed) => [
   ['trial typing'],
   ['trial queries helpers'],
   ['trial queries large'],
+  ['trial capacity window --scale=0.1'],
+  ['trial capacity restart --scale=0.1'],
 ];

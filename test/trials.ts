@@ -60,6 +60,11 @@ export const trials: Readonly<Record<string, Trial>> = {
     usage: 'helpers|large',
     proves: 'helpers take a quarter off the latency of a heavy query; a node with 24 GiB sums four million series',
   },
+  capacity: {
+    entry: 'capacity/main.ts',
+    usage: 'window|restart [--scale=FACTOR]',
+    proves: 'a member keeps up with 26 million series, through a whole window or a kill, and loses no sample',
+  },
   neighbour: {
     entry: 'tenants/neighbour.ts',
     usage: '',

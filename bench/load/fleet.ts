@@ -6,7 +6,8 @@ import { encodeLabelFields, snappyLiteralTag, uvarint } from './write-request.ts
 
 /** A request has one scrape of one target. */
 export const seriesPerScrape = 2000;
-const metricsCount = 40;
+/** The series of a scrape have these metrics in turn. */
+export const metricsCount = 40;
 const idDigits = 7;
 const idPlaceholder = '#'.repeat(idDigits);
 const methods = ['GET_', 'HEAD', 'POST', 'PUT_', 'PING'];
@@ -25,17 +26,19 @@ export const selectorOf = (targets: readonly number[]): string =>
   `{pod=~"${targets.map((target) => `shop-${idOf(target)}`).join('|')}"}`;
 
 const twoDigits = (number: number): string => String(number).padStart(2, '0');
-const metricOf = (metric: number): string => `shop_operation_${twoDigits(metric)}_total`;
-const handlerOf = (handler: number): string => `/api/v1/resource/${twoDigits(handler)}`;
+export const metricOf = (metric: number): string => `shop_operation_${twoDigits(metric)}_total`;
+export const handlerOf = (handler: number): string => `/api/v1/resource/${twoDigits(handler)}`;
 
-/** Selectors that together select each series once, each at most so many of a target. They select neighbours in label order. */
-export function* selectorsOfAll(seriesMax: number): Generator<string> {
+/** Selectors that together select each series of a metric once, each at most so many of a target. They select neighbours in label order. */
+export function* selectorsOfMetric(metric: number, seriesMax: number): Generator<string> {
   const handlers = Array.from({ length: seriesPerScrape / metricsCount }, (_, handler) => handlerOf(handler));
-  for (let metric = 0; metric < metricsCount; metric++) {
-    for (let first = 0; first < handlers.length; first += seriesMax) {
-      yield `${metricOf(metric)}{handler=~"${handlers.slice(first, first + seriesMax).join('|')}"}`;
-    }
-  }
+  for (let first = 0; first < handlers.length; first += seriesMax)
+    yield `${metricOf(metric)}{handler=~"${handlers.slice(first, first + seriesMax).join('|')}"}`;
+}
+
+/** The same for all metrics. */
+export function* selectorsOfAll(seriesMax: number): Generator<string> {
+  for (let metric = 0; metric < metricsCount; metric++) yield* selectorsOfMetric(metric, seriesMax);
 }
 
 /** The field of a write request for one series. All have the same length, and end with their sample. */
@@ -91,12 +94,18 @@ export class ScrapeBody {
 
   /** Valid until the next call. Each series is a counter with a pace of its own. */
   of(target: number, scrape: number, timeMs: number): Uint8Array {
-    for (const address of this.#idAddresses) this.#bytes.write(idOf(target), address, 'latin1');
-    this.#bytes.set(uvarint(timeMs), this.#timeAddress);
-    for (const [index, address] of this.#valueAddresses.entries()) {
-      this.#bytes.writeDoubleLE(index + scrape * ((index + target) % 97), address);
-    }
-    return this.#bytes;
+    return this.with(target, timeMs, (index) => index + scrape * ((index + target) % 97));
+  }
+
+  /** The same with other values, by the index of the series. */
+  with(target: number, timeMs: number, valueOf: (index: number) => number): Uint8Array {
+    const [bytes, addresses] = [this.#bytes, this.#valueAddresses];
+    for (const address of this.#idAddresses) bytes.write(idOf(target), address, 'latin1');
+    bytes.set(uvarint(timeMs), this.#timeAddress);
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    for (let index = 0; index < addresses.length; index++)
+      view.setFloat64(addresses[index] as number, valueOf(index), true);
+    return bytes;
   }
 }
 

@@ -134,7 +134,8 @@ export class ServerProcess {
         await this.kill();
         throw new Error(`${this.name} was not ready within ${timeoutMs} ms:\n${this.logTail()}`);
       }
-      await sleep(readyPollMs);
+      // Frequent questions would slow a long start down.
+      await sleep(Math.max(readyPollMs, (performance.now() - this.startedAtMs) / 100));
     }
     this.readyAfterMs = performance.now() - this.startedAtMs;
   }

@@ -52,11 +52,13 @@ export function cpuSeconds(pid: number): number {
 
 /**
  * Begins to measure the CPU time of the tree, in ms. The scheduler counts nanoseconds, so this suits single requests, which `cpuSeconds`
- * does not. It misses threads that end meanwhile.
+ * does not. It misses threads that end meanwhile. `isCounted` gets the name of each thread.
  */
-export function cpuMeter(pid: number): () => number {
+export function cpuMeter(pid: number, isCounted?: (thread: string) => boolean): () => number {
   const tasks = (): string[] =>
-    processTree(pid).flatMap((process) => threadIds(process).map((thread) => `/proc/${process}/task/${thread}`));
+    processTree(pid)
+      .flatMap((process) => threadIds(process).map((thread) => `/proc/${process}/task/${thread}`))
+      .filter((task) => isCounted?.(readOrEmpty(`${task}/comm`).trim()) ?? true);
   const usedMsOf = (task: string): number => Number(readOrEmpty(`${task}/schedstat`).split(' ')[0]) / 1e6;
   const before = new Map(tasks().map((task) => [task, usedMsOf(task)]));
   return () => tasks().reduce((sum, task) => sum + Math.max(0, usedMsOf(task) - (before.get(task) ?? 0)), 0);
@@ -83,6 +85,23 @@ export function threadsOf(pid: number): Map<string, ThreadUsage> {
     if (stat) threads.set(id, { name, cpuSeconds: ticksOf(stat, [14, 15]) / ticksPerSecond });
   }
   return threads;
+}
+
+/** Threads that end take their time with them, so they are looked at this often. */
+const lookMs = 100;
+
+/** What each thread of a process uses while `work` runs, by their ids. */
+export async function usageDuring(pid: number, work: () => Promise<unknown>): Promise<Map<string, ThreadUsage>> {
+  const before = threadsOf(pid);
+  const usage = new Map<string, ThreadUsage>();
+  const look = (): void => {
+    for (const [id, thread] of threadsOf(pid))
+      usage.set(id, { ...thread, cpuSeconds: thread.cpuSeconds - (before.get(id)?.cpuSeconds ?? 0) });
+  };
+  const timer = setInterval(look, lookMs);
+  await work().finally(() => clearInterval(timer));
+  look();
+  return usage;
 }
 
 /** What a process has sent to the disk so far. */
