@@ -6,7 +6,7 @@ type Bound = readonly [comparison: '≥' | '≤', limit: number, peer?: string];
 
 const vm = 'victoriametrics';
 const prometheus = 'prometheus';
-/** The checkout of `--before`. It is 0.4.0 for D1 to D5, A1 and Q1h, 0.6.0 for Q7 and R2, and otherwise the last version without a bundle. */
+/** The checkout of `--before`: 0.4.0 for D1 to D5, A1 and Q1h, 0.6.0 for Q7 and R2, and otherwise the last version without a bundle. */
 const before = 'before';
 
 const target = (id: string, rows: RegExp, ...bounds: readonly Bound[]) => ({ id, rows, bounds });

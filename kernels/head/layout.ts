@@ -2,7 +2,7 @@
 // are no mutable globals and no static data. Extent 0 holds this map; the rest of the memory is allocated in extents (memory.ts). Addresses
 // have 32 bits, and 0 means "none". All integers are little-endian.
 //
-// One instance writes at a time: the ingester's, or one that it has given a call. Readers in other threads may read the registry while it grows,
+// One instance writes at a time: the ingester's, or one that works for it. Readers in other threads may read the registry while it grows,
 // frozen generations, and the parts of active generations that an outline covers (image.ts). Data is published after it is complete, by an
 // atomic store or by a message.
 
