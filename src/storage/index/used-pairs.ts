@@ -28,9 +28,10 @@ const postingsPerSeries = 8;
 
 export class UsedPairs {
   readonly #options: UsedPairsOptions;
-  /** 1 for each pair of the range that a series has shown, and for each position whose leaf has been read. */
+  /** 1 for each pair of the range that a series has shown. */
   readonly #used: Uint8Array;
-  readonly #read: Uint8Array;
+  /** The positions of the leaves that have been read: start, end, start, end, …, ascending. */
+  readonly #read: number[] = [];
   /** Selected series whose leaf has not been read. */
   #unreadCount: number;
 
@@ -38,39 +39,45 @@ export class UsedPairs {
     const { range, selected, seriesCount } = options;
     this.#options = options;
     this.#used = new Uint8Array(range.end - range.first);
-    this.#read = new Uint8Array(seriesCount);
     this.#unreadCount = countOf(selected);
     if (this.#unreadCount * postingsPerSeries < seriesCount) this.#search(selected, () => false);
   }
 
   /** Whether a series has one of the pairs from `first` to `end − 1`. */
   hasAny(first: number, end: number): boolean {
-    const { range, pairs, firstOfPair, runsOfPair, check } = this.#options;
-    const used = this.#used;
-    for (let pair = first; pair < end; pair++) if (used[pair - range.first] === 1) return true;
+    const { pairs, firstOfPair, runsOfPair, check } = this.#options;
+    if (this.#isShown(first, end)) return true;
     for (let pair = first; pair < end && this.#unreadCount > 0; pair++) {
       check();
-      const isUsed = (): boolean => used[pair - range.first] === 1;
-      if (isUsed()) return true;
+      const isFound = (): boolean => this.#isShown(pair, pair + 1);
+      if (isFound()) return true;
       const leaf = pairs.leafAt(pair);
       const index = pair - leaf.firstOrdinal;
       // The first series nearly always does, and saves decoding the postings.
       const position = firstOfPair(leaf, index);
-      if (this.#search([position, position + 1], isUsed) || this.#search(runsOfPair(leaf, index), isUsed)) return true;
+      if (this.#search([position, position + 1], isFound) || this.#search(runsOfPair(leaf, index), isFound))
+        return true;
     }
-    return used.subarray(first - range.first, end - range.first).includes(1);
+    return this.#isShown(first, end);
+  }
+
+  #isShown(first: number, end: number): boolean {
+    const offset = this.#options.range.first;
+    for (let pair = first; pair < end; pair++) if (this.#used[pair - offset] === 1) return true;
+    return false;
   }
 
   /** Reads the leaves of the selected series among these runs, until `isFound`. */
   #search(runs: ArrayLike<number>, isFound: () => boolean): boolean {
     const { selected } = this.#options;
     for (let i = 0; i < runs.length; i += 2) {
-      for (let position = runs[i] as number; position < (runs[i + 1] as number); position++) {
-        if (this.#read[position] === 1) continue;
-        const bound = countUpTo(selected, position);
-        if (bound % 2 === 0) position = (selected[bound] ?? Infinity) - 1;
+      for (let position = runs[i] as number; position < (runs[i + 1] as number);) {
+        const [inRead, inSelected] = [countUpTo(this.#read, position), countUpTo(selected, position)];
+        if (inRead % 2 === 1) position = this.#read[inRead] as number;
+        else if (inSelected % 2 === 0) position = selected[inSelected] ?? Infinity;
         else {
-          position = this.#readLeafAt(position) - 1;
+          const leaf = this.#readLeafAt(position);
+          this.#read.splice(inRead, 0, leaf.firstOrdinal, leaf.firstOrdinal + leaf.count);
           if (isFound()) return true;
         }
       }
@@ -78,19 +85,17 @@ export class UsedPairs {
     return false;
   }
 
-  /** Returns the position after the leaf. */
-  #readLeafAt(position: number): number {
+  #readLeafAt(position: number): SeriesLeaf {
     const { series, selected, check } = this.#options;
     check();
     const leaf = series.leafAt(position);
     const [start, end] = [leaf.firstOrdinal, leaf.firstOrdinal + leaf.count];
-    this.#read.fill(1, start, end);
     for (let i = countUpTo(selected, start) & ~1; (selected[i] ?? end) < end; i += 2) {
       const [from, to] = [Math.max(start, selected[i] as number), Math.min(end, selected[i + 1] as number)];
       this.#markRows(leaf, from - start, to - start);
       this.#unreadCount -= to - from;
     }
-    return end;
+    return leaf;
   }
 
   #markRows({ ends, pairs, timelines }: SeriesLeaf, firstRow: number, endRow: number): void {
