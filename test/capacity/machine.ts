@@ -9,7 +9,7 @@ const freeDiskBytesMin = 2 * gib;
 const lookMs = secondMs;
 
 /** What runs of the trial have used, with a margin. */
-const needs = { baseBytes: gib, memoryPerSeries: 730, diskPerSample: 10 };
+const needs = { baseBytes: gib, memoryPerSeries: 560, diskPerSample: 9 };
 
 export const inGib = (bytes: number): string => `${(bytes / gib).toFixed(1)} GiB`;
 
