@@ -74,6 +74,9 @@ export class CapacityRun {
       }
     };
     await this.#phase('further scrapes', further, fleet.seriesCount * (scrapesCount - 1));
+    const page = await (await fetch(`${node.url}/metrics`)).text();
+    for (const line of page.match(/^timbala_(write_refusals|lane_busy)_total.* [1-9]\d*$/gm) ?? [])
+      console.log(`  ${line}`);
     const metric = await metricsAt(node.url);
     const [evaluated, failed] = ['evaluations', 'evaluation_failures'].map((name) =>
       metric(`timbala_rule_${name}_total`),
