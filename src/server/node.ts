@@ -84,6 +84,9 @@ function reasonOf(error: unknown): unknown {
   return /^[A-Z]+(?:_[A-Z]+)+: /.test(errorMessage(cause)) ? cause : error;
 }
 
+const failUnless = (isExpected: boolean, error: unknown): Promise<never> =>
+  isExpected ? new Promise<never>(() => {}) : Promise.reject(error);
+
 class Node implements StartedNode, NodeProgress {
   readonly #config: NodeConfig;
   readonly #ports: NodePorts;
@@ -115,11 +118,12 @@ class Node implements StartedNode, NodeProgress {
     this.#lock = lock;
     this.startMs = ports.clock.nowMs();
     this.#services = new NodeServices(config, modules, ports, facts, documents, this);
+    // Closing ends the storage, and a member that still waits for its replay.
     this.failed = Promise.race([
-      this.#services.storage.ended.catch((error: unknown) =>
-        this.isClosing ? new Promise<never>(() => {}) : Promise.reject(error),
+      this.#services.storage.ended.catch((error: unknown) => failUnless(this.isClosing, error)),
+      this.#memberFailed.promise.catch((error: unknown) =>
+        failUnless(this.isClosing && hasCode(error, 'STORAGE_CLOSED'), error),
       ),
-      this.#memberFailed.promise,
     ]);
     // Prevents an unhandled rejection if the node is closed before anyone awaits this promise.
     this.failed.catch(reportIfBug);
