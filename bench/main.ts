@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { removeDirectory, temporaryDirectory } from '../test/support/processes.ts';
 import { findProgram, repositoryRoot } from '../test/support/servers.ts';
+import { accessColumns, benchAccess } from './access.ts';
 import { benchBackup } from './backup.ts';
 import { benchChores, choresColumns } from './chores.ts';
 import { benchCluster } from './cluster.ts';
@@ -44,6 +45,7 @@ import { benchYears } from './years.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape|discovery|growth|long|years|storage|replay|all [options]
        npm run bench -- cluster|wide|cluster-growth|fill|forward|import|backup|merges|rewrites|cores|tenants [options]
+       npm run bench -- access [--scenario='one node|eight members|tokens'] [options]
        npm run bench -- panels [--scenario=head|disk] [--only=timbala,victoriametrics,prometheus] [options]
        npm run bench -- day [--scenario=large] [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
@@ -117,6 +119,7 @@ const versionNames = versions.map(({ name }) => name);
 const withTargets = ['ingest', 'query', 'busy', 'growth', 'storage', 'replay', 'merges'];
 
 const ofOneVersion = new Set([
+  'access',
   'chores',
   'cluster-growth',
   'cores',
@@ -188,6 +191,7 @@ const ofClusters: Readonly<
     const load = { seriesCount: Number(flags.series), nodeOptions: flags['node-option'] };
     return { servers: choresColumns, rows: await benchChores(options, load, new RegExp(flags.scenario, 'i')) };
   },
+  access: async (options) => ({ servers: accessColumns, rows: await benchAccess(options, new RegExp(flags.scenario, 'i')) }),
   tenants: async (options) => ({ servers: tenantServers, rows: (await benchTenants(options)).rows() }),
   cores: async (options) => ({ servers: ['timbala'], rows: await benchCores(options) }),
   merges: async (options) => ({ servers: ['timbala'], rows: await benchMerges(options) }),

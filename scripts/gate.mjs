@@ -113,6 +113,9 @@ export const gateFiles = [
   'test/e2e/web-page.long.test.ts',
   'test/interface/log-in.long.test.ts',
   'test/operator/node.long.test.ts',
+  'test/interface/sign-on.long.test.ts',
+  'test/sign-on/login.long.test.ts',
+  'test/sign-on/restricted.long.test.ts',
   'test/tenants/isolation.long.test.ts',
   'test/tenants/node.long.test.ts',
 

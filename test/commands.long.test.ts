@@ -108,6 +108,11 @@ const unproved: Readonly<Record<string, string>> = {
   'for pod in $(kubectl ': 'needs a Kubernetes cluster; test/install/chart.ts runs its may-stop beside real nodes',
   'kubectl debug ': 'needs a kubelet; this file imports the data of a real Prometheus without one',
   'kubectl ': 'needs a Kubernetes cluster; test/install/containers.ts checks kubernetes.yaml',
+  ...Object.fromEntries(
+    ['kcadm.sh ', 'mappers=', 'openssl rand -hex 32 > oidc-secret', 'openssl rand -hex 32 > grafana-secret'].map(
+      (beginning) => [beginning, 'sets up Keycloak; test/sign-on/ logs in at another provider'],
+    ),
+  ),
 };
 
 /** Commands that the tests of this file run. */

@@ -1,12 +1,13 @@
-// The JSON Schema of the configuration file, in draft 7, which all editors know. zod's own converter does not fit: a node reads every scalar
-// as a text, while an editor sees numbers and booleans. The schema checks keys and the form of values, and leaves the rest to the node.
+// The JSON Schemas of the two configuration files, in draft 7, which all editors know. zod's own converter does not fit: a node reads every
+// scalar as a text, while an editor sees numbers and booleans. A schema checks keys and the form of values, and leaves the rest to the node.
 import * as z from 'zod';
-import { entryOf, type FileKey, fileKeys, stagesOf } from './file-keys.ts';
+import { entryOf, type FileKey, fileKeys, stagesOf, webFileKeys } from './file-keys.ts';
 import { referenceRows } from './reference.ts';
 
 type JsonSchema = Record<string, unknown>;
 
 export const schemaFile = new URL('../../deploy/timbala.schema.json', import.meta.url);
+export const webSchemaFile = new URL('../../deploy/timbala-web.schema.json', import.meta.url);
 
 const anyCase = (words: readonly string[]): string =>
   `^(${words.map((word) => word.replaceAll(/[a-z]/gi, (each) => `[${each.toLowerCase()}${each.toUpperCase()}]`)).join('|')})$`;
@@ -47,6 +48,33 @@ function scalarOf(schema: z.core.$ZodType): JsonSchema {
   };
 }
 
+type Define = (key: FileKey) => JsonSchema;
+
+function sectionOf(keys: readonly FileKey[], define: Define): JsonSchema {
+  const required = keys.filter((key) => key.isRequired).map((key) => key.name);
+  return {
+    type: ['object', 'null'],
+    properties: Object.fromEntries(keys.map((key) => [key.name, define(key)])),
+    required: required.length > 0 ? required : undefined,
+    additionalProperties: false,
+  };
+}
+
+function valueOf(schema: z.core.$ZodType, keys: readonly FileKey[], define: Define): JsonSchema {
+  const [[first], entry] = [stagesOf(schema), entryOf(schema)];
+  if (first instanceof z.ZodUnknown) return {};
+  if (first instanceof z.ZodObject) return sectionOf(keys, define);
+  if (!entry) return scalarOf(schema);
+  return first instanceof z.ZodArray
+    ? { type: ['array', 'null'], items: valueOf(entry, keys, define) }
+    : { type: ['object', 'null'], additionalProperties: valueOf(entry, keys, define) };
+}
+
+function textOf(title: string, root: JsonSchema): string {
+  const head = { $schema: 'http://json-schema.org/draft-07/schema#', $comment: 'Made by `npm run schema`. Do not edit.', title };
+  return `${JSON.stringify({ ...head, ...root, type: 'object' }, undefined, 2)}\n`;
+}
+
 /** Throws if the reference lacks a key. */
 export function jsonSchemaText(): string {
   const definitions: Record<string, JsonSchema> = {};
@@ -58,39 +86,19 @@ export function jsonSchemaText(): string {
     // No keyword `default`: an editor would write all defaults into a section that it completes, where they override `global`.
     const text = usual && usual !== 'required' ? `${description}. Default: ${usual}` : description;
     const name = row.replaceAll(/[: ]+/g, '-');
-    definitions[name] = { description: plain(text), ...valueOf(schema, below) };
+    definitions[name] = { description: plain(text), ...valueOf(schema, below, define) };
     return { $ref: `#/definitions/${name}` };
   }
 
-  function sectionOf(keys: readonly FileKey[]): JsonSchema {
-    const required = keys.filter((key) => key.isRequired).map((key) => key.name);
-    return {
-      type: ['object', 'null'],
-      properties: Object.fromEntries(keys.map((key) => [key.name, define(key)])),
-      required: required.length > 0 ? required : undefined,
-      additionalProperties: false,
-    };
-  }
-
-  function valueOf(schema: z.core.$ZodType, keys: readonly FileKey[]): JsonSchema {
-    const [[first], entry] = [stagesOf(schema), entryOf(schema)];
-    if (first instanceof z.ZodUnknown) return {};
-    if (first instanceof z.ZodObject) return sectionOf(keys);
-    if (!entry) return scalarOf(schema);
-    return first instanceof z.ZodArray
-      ? { type: ['array', 'null'], items: valueOf(entry, keys) }
-      : { type: ['object', 'null'], additionalProperties: valueOf(entry, keys) };
-  }
-
-  const whole = {
-    $schema: 'http://json-schema.org/draft-07/schema#',
-    $comment: 'Made by `npm run schema`. Do not edit.',
-    title: 'The configuration file of Timbala',
-    ...sectionOf(fileKeys),
-    type: 'object',
+  return textOf('The configuration file of Timbala', {
+    ...sectionOf(fileKeys, define),
     // Such sections hold anchors.
     patternProperties: { '^(x-|[._])': {} },
     definitions,
-  };
-  return `${JSON.stringify(whole, undefined, 2)}\n`;
+  });
+}
+
+export function webSchemaText(): string {
+  const define: Define = ({ schema, below }) => valueOf(schema, below, define);
+  return textOf('The web configuration file of Timbala', sectionOf(webFileKeys, define));
 }

@@ -1,5 +1,6 @@
-// `npm run schema` writes deploy/timbala.schema.json. test/config-reference.test.ts fails while that file is out of date.
+// `npm run schema` writes the JSON Schemas in deploy/. test/config-reference.test.ts fails while one of them is out of date.
 import { writeFileSync } from 'node:fs';
-import { jsonSchemaText, schemaFile } from './json-schema.ts';
+import { jsonSchemaText, schemaFile, webSchemaFile, webSchemaText } from './json-schema.ts';
 
 writeFileSync(schemaFile, jsonSchemaText());
+writeFileSync(webSchemaFile, webSchemaText());

@@ -44,7 +44,7 @@ async function packForLinux(processor, blob, release) {
   fs.mkdirSync(contents);
   await makeExecutable(join(contents, 'timbala'), processor, blob, release);
   fs.copyFileSync(join(output, 'licences.txt'), join(contents, 'licences.txt'));
-  for (const file of ['timbala.service', 'timbala.schema.json'])
+  for (const file of ['timbala.service', 'timbala.schema.json', 'timbala-web.schema.json'])
     fs.copyFileSync(join(root, 'deploy', file), join(contents, file));
   packFolder(contents, join(output, `${name}.tar.gz`), release);
   makeDeb(contents, architecture, release);
@@ -82,7 +82,7 @@ async function makeFiles(release) {
   const { version, scratch, output, processors } = release;
   const notes = [changelogSection(version).trimEnd(), '### Packages'];
   packChart(release);
-  for (const name of ['alerts.yml', 'dashboard.json', 'timbala.schema.json'])
+  for (const name of ['alerts.yml', 'dashboard.json', 'timbala.schema.json', 'timbala-web.schema.json'])
     fs.copyFileSync(join(root, 'deploy', name), join(output, name));
   console.error('Making the npm package');
   const program = join(scratch, 'program');

@@ -8,6 +8,7 @@ import { answerExemplars } from './exemplars.ts';
 import { answerFederate } from './federate.ts';
 import { answerFormatQuery, answerParseQuery, answerTsdb, answerTsdbBlocks } from './expressions.ts';
 import { ChunkWriter } from './chunk-writer.ts';
+import { answerMetadata } from './metadata.ts';
 import { answerQuery, answerQueryRange } from './query.ts';
 import { answerRemoteRead } from './remote-read.ts';
 import { answerRetentionPreview } from './retention-preview.ts';
@@ -40,6 +41,7 @@ const answerers: Readonly<Record<Exclude<QueryEndpoint, 'remote_read' | 'federat
   format_query: answerFormatQuery,
   parse_query: answerParseQuery,
   query_exemplars: answerExemplars,
+  metadata: answerMetadata,
   rules: answerRules,
   alerts: answerAlerts,
   alertmanagers: answerAlertmanagers,

@@ -19,6 +19,7 @@ export type QueryEndpoint =
   | 'format_query'
   | 'parse_query'
   | 'query_exemplars'
+  | 'metadata'
   | 'rules'
   | 'alerts'
   | 'alertmanagers'

@@ -25,10 +25,19 @@ export {
   summarizeSender,
 } from './query-summary.ts';
 export { answeringErrors, ApiError, errorAnswer, invalidParameter, successAnswer, toApiError } from './errors.ts';
-export { type LogInControl, logInHandler, logOutHandler, noLogIn, userHandler } from './log-in.ts';
+export {
+  type LogInControl,
+  logInHandler,
+  logOutHandler,
+  noLogIn,
+  type ProviderLogIn,
+  providerLogInHandlers,
+  userHandler,
+} from './log-in.ts';
 export { importTextHandler, type TextBody } from './import-text.ts';
 export { type OtlpBody, otlpHandler } from './otlp.ts';
 export type { TranslatedWrites, WriteTranslator } from './translated-writes.ts';
+export { metadataHandler } from './metadata.ts';
 export { refuseRestrictions } from './restrictions.ts';
 export { Parameters, readChangeParameters, readParameterTexts } from './parameters.ts';
 export { evaluateSteps } from './query.ts';
@@ -39,7 +48,6 @@ export {
   flagsHandler,
   healthyHandler,
   mayStopHandler,
-  metadataHandler,
   prometheusVersion,
   readyHandler,
   type RuntimeInfo,

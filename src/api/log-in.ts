@@ -1,11 +1,32 @@
-// The log-in page: plain HTML that needs no script and no other file. It shows nothing that the request contained.
+// The log-in page: plain HTML that needs no script and no other file. Text from a request or a provider appears only escaped.
+import { matchersOf, type Permitted } from '../model/index.ts';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
-import { ApiError, errorAnswer, successAnswer } from './errors.ts';
-import { readChangeParameters } from './parameters.ts';
+import { ApiError, errorAnswer, successAnswer, toApiError } from './errors.ts';
+import { Parameters, readChangeParameters } from './parameters.ts';
+
+/** The login of browsers at an OpenID Connect provider. Both steps throw ApiError. `to` is the page that the user has asked for. */
+export interface ProviderLogIn {
+  readonly name: string;
+  /** The folder of the log-in page, as the provider knows it. */
+  readonly siteUrl: URL;
+  begin(to: string): Promise<{ readonly location: string; readonly cookies: readonly string[] }>;
+  /** `request` is that of the callback. */
+  end(request: HttpRequest): Promise<{ readonly to: string; readonly cookies: readonly string[] }>;
+}
+
+interface LoggedIn {
+  readonly name: string;
+  readonly displayName?: string;
+  readonly roles: readonly string[];
+  readonly permitted?: Permitted | undefined;
+}
 
 export interface LogInControl {
   /** False: everyone may do everything, and there are no users. */
   isOn(): boolean;
+  hasPasswords(): boolean;
+  /** Undefined unless browsers can log in at a provider. */
+  provider(): ProviderLogIn | undefined;
   /** Returns the cookie to set. Undefined: the name or the password is wrong. */
   logIn(user: string, password: string): Promise<string | undefined>;
   /** Returns the cookie to set. */
@@ -15,12 +36,14 @@ export interface LogInControl {
   /** Whether the browser has logged in before, in a cluster whose nodes do not accept each other's sessions. */
   hasUnsharedSession(request: HttpRequest): boolean;
   /** The user of a request. */
-  identify(request: HttpRequest): Promise<{ readonly name: string; readonly roles: readonly string[] } | undefined>;
+  identify(request: HttpRequest): Promise<LoggedIn | undefined>;
 }
 
 /** For a node without users. */
 export const noLogIn: LogInControl = {
   isOn: () => false,
+  hasPasswords: () => false,
+  provider: () => undefined,
   logIn: async () => undefined,
   logOut: () => '',
   originRefusal: () => undefined,
@@ -37,7 +60,7 @@ const pageHeaders = {
   'x-content-type-options': 'nosniff',
 };
 
-const page = (message: string): string => `<!doctype html>
+const page = (content: string): string => `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
@@ -48,28 +71,47 @@ const page = (message: string): string => `<!doctype html>
   --text: light-dark(#1c2024, #e4e7ea); --page: light-dark(#f6f7f8, #15181c); --raised: light-dark(#fff, #1d2126);
   --edge: light-dark(#8b949e, #6b747e); --accent: light-dark(#0b6e67, #4cc2b6); --error: light-dark(#b3261e, #ff9a90); }
 body { margin: 0; min-height: 100vh; display: grid; place-items: center; background: var(--page); color: var(--text); }
-form { box-sizing: border-box; width: min(24rem, 100vw); padding: 28px; display: grid; gap: 16px; background: var(--raised);
+main { box-sizing: border-box; width: min(24rem, 100vw); padding: 28px; display: grid; gap: 16px; background: var(--raised);
   border: 1px solid light-dark(#dde1e5, #31373f); border-radius: 4px; }
+form { display: grid; gap: 16px; }
 h1 { margin: 0; font-size: 20px; }
 label { display: grid; gap: 4px; }
-input, button { font: inherit; padding: 8px 10px; border: 1px solid var(--edge); border-radius: 4px; color: inherit;
+input, button, a { font: inherit; padding: 8px 10px; border: 1px solid var(--edge); border-radius: 4px; color: inherit;
   background: light-dark(#fff, #15181c); }
-button { background: var(--accent); border-color: var(--accent); color: light-dark(#fff, #0d1b1a); font-weight: 600; cursor: pointer; }
+button, a { background: var(--accent); border-color: var(--accent); color: light-dark(#fff, #0d1b1a); font-weight: 600; cursor: pointer; }
+a { text-align: center; text-decoration: none; }
+a + form { padding-top: 16px; border-top: 1px solid light-dark(#dde1e5, #31373f); }
+p, a { overflow-wrap: anywhere; }
 :focus-visible { outline: 2px solid var(--accent); outline-offset: 2px; }
 p { margin: 0; color: var(--error); }
 </style>
 </head>
 <body>
-<form method="post">
+<main>
 <h1>Log in to Timbala</h1>
-${message && `<p role="alert">${message}</p>`}
-<label>Name <input name="user" autocomplete="username" autocapitalize="none" spellcheck="false" required autofocus></label>
-<label>Password <input name="password" type="password" autocomplete="current-password" required></label>
-<button>Log in</button>
-</form>
+${content}
+</main>
 </body>
 </html>
 `;
+
+const escaped = (text: string): string => text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+
+/** `message` is HTML. The way to the provider is a link, because the page's `form-action` would stop a form's redirect. */
+function pageAnswer(control: LogInControl, status: number, to: string, message = ''): HttpAnswer {
+  const provider = control.provider();
+  const query = to === '' ? '' : escaped(`?${new URLSearchParams({ to })}`);
+  const link =
+    provider &&
+    `<a href="${escaped(provider.siteUrl.href)}oidc-login${query}">Log in with ${escaped(provider.name)}</a>`;
+  const form = `<form method="post" action="login${query}">
+<label>Name <input name="user" autocomplete="username" autocapitalize="none" spellcheck="false" required autofocus></label>
+<label>Password <input name="password" type="password" autocomplete="current-password" required></label>
+<button>Log in</button>
+</form>`;
+  const parts = [message && `<p role="alert">${message}</p>`, link, (!provider || control.hasPasswords()) && form];
+  return { status, headers: pageHeaders, body: page(parts.filter(Boolean).join('\n')) };
+}
 
 const wrongText = 'The name or the password is wrong.';
 const unsharedText =
@@ -80,22 +122,49 @@ const unsharedText =
  * Where to go after the log-in. The result is always below the folder of this page, whatever the parameter contains.
  */
 function locationOf(to: string): string {
-  return `./${to.replace(/[^\x21-\x7e]/gu, encodeURIComponent)}`;
+  const leadsUp = /^(?:[^?#]*[/\\])?(?:\.|%2e){2}(?:[/\\?#]|$)/i.test(to);
+  return leadsUp ? './' : `./${to.replace(/[^\x21-\x7e]/gu, encodeURIComponent)}`;
 }
+
+const wantedPage = ({ queryText }: HttpRequest): string => new Parameters(queryText).get('to');
 
 export function logInHandler(control: LogInControl): HttpHandler {
   return async (request): Promise<HttpAnswer> => {
     const onwards = { status: 303, headers: { location: locationOf('') } };
     if (!control.isOn()) return onwards;
-    if (request.method !== 'POST') {
-      return { status: 200, headers: pageHeaders, body: page(control.hasUnsharedSession(request) ? unsharedText : '') };
-    }
+    if (request.method !== 'POST')
+      return pageAnswer(control, 200, wantedPage(request), control.hasUnsharedSession(request) ? unsharedText : '');
     const refused = control.originRefusal(request);
     if (refused !== undefined) throw new ApiError('forbidden', refused);
     const form = await readChangeParameters(request, { once: ['user', 'password', 'to'] });
     const cookie = await control.logIn(form.get('user'), form.get('password'));
-    if (cookie === undefined) return { status: 401, headers: pageHeaders, body: page(wrongText) };
+    if (cookie === undefined) return pageAnswer(control, 401, form.get('to'), wrongText);
     return { status: 303, headers: { location: locationOf(form.get('to')), 'set-cookie': cookie } };
+  };
+}
+
+/** A failure shows its reason, and never redirects: the provider would send the browser straight back. */
+export function providerLogInHandlers(control: LogInControl): Readonly<Record<'begin' | 'end', HttpHandler>> {
+  const handlerOf =
+    (step: (provider: ProviderLogIn, request: HttpRequest) => ReturnType<ProviderLogIn['begin']>): HttpHandler =>
+    async (request) => {
+      const provider = control.provider();
+      if (!provider)
+        throw new ApiError('not_found', 'LOG_IN_REFUSED: the web configuration file has no timbala.oidc.login');
+      try {
+        const { location, cookies } = await step(provider, request);
+        return { status: 303, headers: { location, 'cache-control': 'no-store' }, cookies };
+      } catch (error) {
+        const { status, message } = toApiError(error);
+        return pageAnswer(control, status, wantedPage(request), escaped(message));
+      }
+    };
+  return {
+    begin: handlerOf((provider, request) => provider.begin(wantedPage(request))),
+    end: handlerOf(async (provider, request) => {
+      const { to, cookies } = await provider.end(request);
+      return { location: locationOf(to), cookies };
+    }),
   };
 }
 
@@ -118,6 +187,8 @@ export function userHandler(control: LogInControl): HttpHandler {
       name: who?.name ?? '',
       roles: who?.roles ?? ['admin'],
       ...binding,
+      displayName: who?.displayName,
+      series: who?.permitted?.map((selector) => `{${matchersOf(selector).join(', ')}}`),
     });
   };
 }

@@ -13,7 +13,7 @@ export function refuseRestrictions(text: string): void {
     throw new ApiError(
       'bad_data',
       `RESTRICTION_UNSUPPORTED: Timbala does not apply the parameter ${name}, and would return all series; ` +
-        'confine readers with tenants (docs/operating/tenants.md), or put the filter into the query',
+        'confine readers with series (docs/operating/sign-on.md) or tenants (docs/operating/tenants.md), or put the filter into the query',
     );
   }
 }

@@ -3,11 +3,11 @@
 import { errorMessage, hourMs } from '../base/index.ts';
 import type { LabelRequest, QueryControl } from '../promql/index.ts';
 import { metricNameLabel } from '../model/index.ts';
-import type { MetadataPage } from '../storage/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, type QueryContext } from './call.ts';
 import { selectorsParameter, withoutParameterName } from './discovery.ts';
 import { ApiError } from './errors.ts';
 import { ChunkWriter } from './chunk-writer.ts';
+import { metadataOfNames } from './metadata.ts';
 import type { Parameters } from './parameters.ts';
 import { type SearchTerms, textMatch } from './search-match.ts';
 
@@ -156,38 +156,18 @@ function matching(texts: readonly string[], terms: SearchTerms, control: QueryCo
   });
 }
 
-/** The types whose series have this suffix. The metadata of such a series is that of its family. */
-const typesBySuffix: Readonly<Record<string, readonly string[]>> = {
-  total: ['counter'],
-  bucket: ['histogram', 'gaugehistogram'],
-  sum: ['histogram', 'gaugehistogram', 'summary'],
-  count: ['histogram', 'gaugehistogram', 'summary'],
-  gsum: ['gaugehistogram'],
-  gcount: ['gaugehistogram'],
-  info: ['info'],
-};
-
-type MetricMetadata = MetadataPage['entries'][number];
-type ShownMetadata = Pick<MetricMetadata, 'type'> & Partial<Pick<MetricMetadata, 'help' | 'unit'>>;
-
 /** Metadata by the name of the metric. */
-async function metadataOf(context: QueryContext, found: readonly Found[]): Promise<ReadonlyMap<string, ShownMetadata>> {
-  const familyOf = (metric: string): { family: string; suffix: string } => {
-    const at = metric.lastIndexOf('_');
-    return { family: metric.slice(0, Math.max(at, 0)), suffix: metric.slice(at + 1) };
-  };
-  const names = found.flatMap(({ text }) => [text, familyOf(text).family]).filter((name) => name !== '');
-  const known = new Map((await context.view.metadataOf([...new Set(names)])).map((entry) => [entry.metric, entry]));
-  const shown = new Map<string, ShownMetadata>();
-  for (const { text } of found) {
-    const { family, suffix } = familyOf(text);
-    const ofFamily = family.endsWith(`_${suffix}`) ? undefined : known.get(family);
-    const entry = known.get(text) ?? (typesBySuffix[suffix]?.includes(ofFamily?.type ?? '') ? ofFamily : undefined);
-    if (!entry) continue;
-    const { type, help, unit } = entry;
-    shown.set(text, { type, ...(help !== '' && { help }), ...(unit !== '' && { unit }) });
-  }
-  return shown;
+async function metadataOf(context: QueryContext, found: readonly Found[]): Promise<ReadonlyMap<string, object>> {
+  const entries = await metadataOfNames(
+    context,
+    found.map(({ text }) => text),
+  );
+  return new Map(
+    Array.from(entries, ([name, { type, help, unit }]) => [
+      name,
+      { type, ...(help !== '' && { help }), ...(unit !== '' && { unit }) },
+    ]),
+  );
 }
 
 /** The first batch is sent even if it is empty, because it has the warnings. */

@@ -1,11 +1,7 @@
-// Small answers that the main thread makes itself: health, build and runtime information, flags, metadata.
-import { type HttpAnswer, type HttpHandler, type HttpRequest } from '../ports/index.ts';
-import type { Tenants } from '../model/index.ts';
-import type { MetadataPage } from '../storage/index.ts';
+// Small answers that the main thread makes itself: health, build and runtime information, and flags.
+import type { HttpHandler, HttpRequest } from '../ports/index.ts';
 import type * as PromqlParse from '../promql/parse/index.ts';
 import { jsonHeaders, successAnswer, textAnswer } from './errors.ts';
-import { Parameters } from './parameters.ts';
-import { tenantsOf } from './tenants.ts';
 
 /**
  * Version of Prometheus whose HTTP API and PromQL are implemented. Grafana and others read `version` to choose
@@ -136,32 +132,6 @@ export function flagsHandler(
       'storage.tsdb.retention.size': sizeText(sizeBytes),
       'storage.tsdb.retention.time': time,
     });
-  };
-}
-
-const metadataIncomplete =
-  'METADATA_LIMIT: metrics may be missing, because only the most recently sent metadata is kept (65,536 entries, in 32 MiB)';
-
-/** `read` returns the metadata of one metric, or of all. */
-export function metadataHandler(
-  read: (metric: string | undefined, tenants: Tenants) => Promise<MetadataPage>,
-): HttpHandler {
-  return async (request): Promise<HttpAnswer> => {
-    const parameters = new Parameters(request.queryText);
-    const limit = parameters.integer('limit', -1, 'limit must be a number');
-    const perMetricMax = parameters.integer('limit_per_metric', -1, 'limit_per_metric must be a number');
-    const byMetric = new Map<string, { type: string; unit: string; help: string }[]>();
-    const { entries: found, isIncomplete } = await read(parameters.get('metric') || undefined, tenantsOf(request));
-    for (const { metric, type, help, unit } of found) {
-      let entries = byMetric.get(metric);
-      if (!entries) {
-        if (limit >= 0 && byMetric.size >= limit) break;
-        entries = [];
-        byMetric.set(metric, entries);
-      }
-      if (perMetricMax <= 0 || entries.length < perMetricMax) entries.push({ type, unit, help });
-    }
-    return successAnswer(Object.fromEntries(byMetric), isIncomplete ? [metadataIncomplete] : []);
   };
 }
 

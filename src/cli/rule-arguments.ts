@@ -64,8 +64,8 @@ const actions = {
   },
   'config check': {
     words: 'FILE',
-    summary: 'validates a file for --config-file, and its rule files',
-    about: 'Needs no node.',
+    summary: 'validates a file for --config-file with its rule files, or for --web-config-file',
+    about: 'Needs no node. The keys of the file show which of the two it is.',
     options: {
       scrape: ['on|off', 'on: also checks scrape_configs, as a node with --scrape=on does'],
       'evaluation-interval': ['TIME', "the node's flag of this name, for the check of subqueries"],

@@ -1,7 +1,7 @@
 // `timbala rules` and `timbala config`.
 import { dirname, resolve } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
-import { errorMessage, minuteMs, TimbalaError } from '../base/index.ts';
+import { beside, errorMessage, minuteMs, TimbalaError } from '../base/index.ts';
 import { type DocumentChange, groupOfName, limitsName } from '../documents/index.ts';
 import { parseLimits } from '../limits/index.ts';
 import { compileRegex, defaultTenant, Labels } from '../model/index.ts';
@@ -13,6 +13,7 @@ import {
   type GeneratedSettings,
   loadGenerated,
   loadNodeFile,
+  loadWebConfig,
   lostLabelProblems,
   type NodeFile,
   parseDurationMs,
@@ -79,12 +80,28 @@ function givenStepMs(options: RuleCommand['options']): number | undefined {
   return text ? stepMs : undefined;
 }
 
+/** Returns false if it is not a file for --web-config-file. */
+async function checkWebConfig(path: string, text: string, { print }: Ports): Promise<boolean> {
+  const { isWebConfig, parseWebConfig } = await loadWebConfig();
+  if (!isWebConfig(text, path)) return false;
+  const { users, tokens, oidc } = parseWebConfig(text, path, (named) => read(beside(path, named)));
+  if (oidc?.connection.tls) settingChecks.checkTls(oidc.connection.tls);
+  const counts = [count(users.size, 'user'), count(tokens.length, 'token'), count(oidc?.grants.length ?? 0, 'grant')];
+  print(`${path}: a file for --web-config-file, with ${counts.join(', ')}\n`);
+  if (oidc?.login) print('timbala.oidc.login needs --web-external-url, and in a cluster --gossip-key-file.\n');
+  return true;
+}
+
 async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: Ports): Promise<void> {
+  // Read only once, because it may be a pipe.
+  const text = read(path);
+  if (await checkWebConfig(path, text, ports)) return;
+  const readText = (named: string): string => (named === path ? text : read(named));
   const { parseNodeFile, checkNodeFile } = await loadNodeFile();
   const isScraping = options.isOn('scrape');
   const file = parseNodeFile(
     path,
-    { ...operatorFiles, readText: read, findFiles, checkTls: settingChecks.checkTls },
+    { ...operatorFiles, readText, findFiles, checkTls: settingChecks.checkTls },
     isScraping,
   );
   const { mistake, warnings } = await checkNodeFile(file, {

@@ -3,5 +3,5 @@
 // - storage/active-series/: which limit holds for a series (series-rules.ts), and which new series are dropped or refused (admission.ts).
 // - model/selector-retention.ts and storage/retention/: which samples an entry of `retention` hides, and when they are removed.
 // - server/limits/: gives each new text of the document to those two, and shows operators what follows from it.
-export type { Limits, PlainSelector, RetentionEntry, TenantLimits } from './limits.ts';
-export { limitsAt, limitsSection, parseLimits } from './parse.ts';
+export type { Limits, RetentionEntry, TenantLimits } from './limits.ts';
+export { limitsAt, limitsSection, parseLimits, selectorShape } from './parse.ts';

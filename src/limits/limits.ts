@@ -1,8 +1,5 @@
 // What the document `limits` says. It is plain data, so that it can be sent to other threads.
-import type { MatchOperator } from '../model/index.ts';
-
-/** The arguments of a Matcher for each matcher. */
-export type PlainSelector = readonly (readonly [name: string, operator: MatchOperator, value: string])[];
+import type { PlainSelector } from '../model/index.ts';
 
 export interface RetentionEntry {
   /** Empty: all series. */

@@ -2,10 +2,10 @@
 import * as z from 'zod';
 import { dayMs, errorMessage } from '../base/index.ts';
 import { ConfigFile, list, mapOf, printYaml, section } from '../documents/yaml/index.ts';
-import { isTenantName, tenantLabel, tenantNameExpected, valueKindLabel } from '../model/index.ts';
+import { isTenantName, type PlainSelector, tenantLabel, tenantNameExpected, valueKindLabel } from '../model/index.ts';
 import { parseDuration } from '../promql/numbers/index.ts';
 import { parseSelector } from '../promql/parse/index.ts';
-import type { Limits, PlainSelector, TenantLimits } from './limits.ts';
+import type { Limits, TenantLimits } from './limits.ts';
 
 /** Each new series is matched against all selectors of its tenant. */
 const selectorsCountMax = 100;
@@ -28,13 +28,16 @@ const count = z
   .regex(/^(?:[1-9]\d{0,14}|none)$/, countExpected)
   .transform((text) => (text === 'none' ? Infinity : Number(text)));
 
-const selector = parsedBy(`expected a selector in quotes, such as '{env="test"}'`, (text): PlainSelector => {
-  const matchers = parseSelector(text);
-  const reserved = matchers.find(({ name }) => name === tenantLabel || name === valueKindLabel);
-  if (reserved) throw new Error(`the label ${reserved.name} is reserved`);
-  if (matchers.length === 0) throw new Error('it has no matcher');
-  return matchers.map(({ name, operator, value }) => [name, operator, value]);
-});
+export const selectorShape = parsedBy(
+  `expected a selector in quotes, such as '{env="test"}'`,
+  (text): PlainSelector => {
+    const matchers = parseSelector(text);
+    const reserved = matchers.find(({ name }) => name === tenantLabel || name === valueKindLabel);
+    if (reserved) throw new Error(`the label ${reserved.name} is reserved`);
+    if (matchers.length === 0) throw new Error('it has no matcher');
+    return matchers.map(({ name, operator, value }) => [name, operator, value]);
+  },
+);
 
 const keep = parsedBy('expected a time such as 30d or 1y', parseDuration).refine(
   (keepMs) => keepMs >= dayMs,
@@ -48,8 +51,8 @@ export const limitKeys = {
   series: count.optional(),
   series_per_metric: count.optional(),
   metrics: mapOf(z.string().min(1, 'the name of a metric is empty'), count),
-  drop: few(selector),
-  retention: few(section({ match: selector.optional(), keep })),
+  drop: few(selectorShape),
+  retention: few(section({ match: selectorShape.optional(), keep })),
 };
 
 function tenantLimitsOf(given: z.output<z.ZodObject<typeof limitKeys>>): TenantLimits {

@@ -130,6 +130,31 @@ export function columnsAt(from: ListColumns, indexes: ArrayLike<number>): ListCo
   });
 }
 
+/** The columns of several lists, one after the other. */
+export function columnsInRow(
+  lists: readonly { readonly length: number; readonly columns: ListColumns }[],
+): ListColumns {
+  return remembered({
+    column(name) {
+      const own = lists.map(({ columns }) => columns.column(name));
+      if (own.every((column) => column === undefined)) return undefined;
+      const [values, numbers] = [new LabelValues(), new Int32Array(lists.reduce((sum, { length }) => sum + length, 0))];
+      let first = 0;
+      for (const [at, { length }] of lists.entries()) {
+        const { values: { texts = [''] } = {}, numbers: ofList = [] } = own[at] ?? {};
+        const renumbered = new Int32Array(texts.length);
+        for (let index = 0; index < ofList.length; index++) {
+          const number = ofList[index] as number;
+          numbers[first + index] = renumbered[number] ||= values.numberOf(texts[number] as string);
+        }
+        first += length;
+      }
+      return { values, numbers };
+    },
+    names: () => [...new Set(lists.flatMap(({ columns }) => columns.names()))],
+  });
+}
+
 export function columnsWithout(from: ListColumns, dropped: readonly string[]): ListColumns {
   return {
     column: (name) => (dropped.includes(name) ? undefined : from.column(name)),

@@ -6,6 +6,9 @@ import { type Labels, metricNameLabel } from './labels.ts';
 
 export type MatchOperator = '=' | '!=' | '=~' | '!~';
 
+/** The arguments of a Matcher for each matcher. It is plain data, so that it can be sent to other threads. */
+export type PlainSelector = readonly (readonly [name: string, operator: MatchOperator, value: string])[];
+
 export class Matcher {
   readonly name: string;
   readonly operator: MatchOperator;
@@ -99,6 +102,8 @@ function literalPrefix(pattern: string): string {
   const optional = /[*?{]/.test(pattern[end] ?? '');
   return optional ? Array.from(pattern.slice(0, end)).slice(0, -1).join('') : pattern.slice(0, end);
 }
+
+export const matchersOf = (selector: PlainSelector): Matcher[] => selector.map((each) => new Matcher(...each));
 
 /** The matcher for a metric name. */
 export function nameMatcher(name: string): Matcher {

@@ -33,6 +33,8 @@ export interface HttpRequest {
   readonly tenants?: readonly string[] | 'all';
   /** The tenant, if it has exactly one. A request that stores or deletes samples always has. */
   readonly tenant?: string | undefined;
+  /** It sees only the series that match any of these selectors. Undefined: its user is not restricted. */
+  readonly permitted?: readonly (readonly (readonly [string, '=' | '!=' | '=~' | '!~', string])[])[] | undefined;
   /** True if its user or token is bound to tenants. */
   readonly isBound?: boolean;
   /** True for an `admin` that is not limited to some tenants, and without a log-in. */
@@ -60,6 +62,8 @@ export interface HttpAnswer {
   readonly status: number;
   /** Names are in lower case. The server adds content-length unless the body is a stream. */
   readonly headers: Readonly<Record<string, string>>;
+  /** Each is the value of a header Set-Cookie, which is the only one that can't be joined with others of its name. */
+  readonly cookies?: readonly string[];
   /**
    * A stream is read only as fast as the client receives it. If it throws, the connection is cut. The server owns the
    * buffers of its chunks, and may free them.

@@ -1,7 +1,8 @@
 // The one view of the series that every reader gets: queries, lists of series and labels, exemplars and counts. The storage has series
-// with reserved labels. The view keeps those of the reader's tenants (tenants/). It then unites the kinds of each server's series (kinds/),
-// and last the servers (pairs/). In the other order, a stale marker of one server would end the histograms of the other.
-import { defaultTenants, kindOf, type Labels, ofTenants, type Tenants } from '../model/index.ts';
+// with reserved labels. The view keeps those of the reader's tenants, and among them the permitted ones (tenants/). It then unites the
+// kinds of each server's series (kinds/), and last the servers (pairs/). In the other order, a stale marker of one server would end the
+// histograms of the other.
+import { commonMatchers, defaultTenants, kindOf, type Labels, ofTenants, type Permitted, type Tenants } from '../model/index.ts';
 import { FragmentCoordinator } from './fragments/coordinator.ts';
 import { type ExemplarRequest, findExemplars, type FoundExemplars } from './kinds/find-exemplars.ts';
 import {
@@ -18,6 +19,7 @@ import { PairedQueryable } from './pairs/paired-queryable.ts';
 import type { ReplicaLabels } from './pairs/replica-labels.ts';
 import type { LabelRequest, Queryable, QueryControl, SelectRequest } from './queryable.ts';
 import { selectRolledUp } from './rollups/select-rolled-up.ts';
+import { permittedSeries } from './tenants/permitted-series.ts';
 import { seriesOfTenants } from './tenants/tenant-series.ts';
 
 /** What decides how a reader sees the stored series. The node that receives a query decides it for all nodes. */
@@ -25,6 +27,8 @@ export interface ViewScope {
   readonly replicaLabels: ReplicaLabels;
   /** Left out: `default`. */
   readonly tenants?: Tenants;
+  /** Undefined: the reader is not restricted. */
+  readonly permitted?: Permitted | undefined;
 }
 
 /** The series of each server on their own: what is counted, placed and deleted. */
@@ -42,10 +46,10 @@ export interface SeriesView extends Queryable {
 /** `known` should outlive the view. */
 export function seriesView(
   stored: StoredSeries,
-  { replicaLabels, tenants = defaultTenants }: ViewScope,
+  { replicaLabels, tenants = defaultTenants, permitted }: ViewScope,
   known = new KnownSelectors(),
 ): SeriesView {
-  const own = seriesOfTenants(stored, tenants);
+  const own = permittedSeries(seriesOfTenants(stored, tenants), permitted);
   let hasLack = false;
   const onLack: OnLack = (labels) => {
     if (hasLack) return;
@@ -59,13 +63,15 @@ export function seriesView(
   // The coordinator selects only scattered series, so it needs no first selection to find out if they are pairs.
   const ofPairs = new PairedQueryable(ofEachServer, replicaLabels, { get: () => true, set: () => {} });
   const select: Queryable['select'] = (requests, control) => selectRolledUp(ofPairs, requests, control);
+  // Estimates and comparisons take one list of matchers. Owners that agree on more series also agree on the permitted ones.
+  const common = permitted ? commonMatchers(permitted) : [];
   const ofStored = <Request extends Pick<SelectRequest, 'matchers'>>(request: Request): Request =>
-    samplesOf({ ...request, matchers: ofTenants(request.matchers, tenants) });
+    samplesOf({ ...request, matchers: ofTenants([...request.matchers, ...common], tenants) });
   const ofOwners = stored.fragments?.bind(stored);
   const ask: Queryable['fragments'] = ofOwners && ((request, ...rest) => ofOwners(ofStored(request), ...rest));
   const noteFallback: Queryable['noteFallback'] = (fallback) => stored.noteFallback?.(fallback);
   const coordinator =
-    ask && new FragmentCoordinator({ ask, select, noteFallback, replicaLabels, tenants, censuses: known.censuses });
+    ask && new FragmentCoordinator({ ask, select, noteFallback, replicaLabels, tenants, permitted, censuses: known.censuses });
   return {
     ofEachServer,
     select: (requests, control) => selectRolledUp(united, requests, control),

@@ -19,6 +19,8 @@ export type RouteTenancy = 'own' | 'one' | 'none' | 'node' | 'all';
 export interface RouteDetails {
   /** Default: `node`. */
   readonly tenancy?: RouteTenancy;
+  /** True if the handler keeps to `request.permitted`. Other routes are refused to restricted users, unless their tenancy is `none`. */
+  readonly servesRestricted?: boolean;
   /** Their names, separated by spaces. A test calls every route, and fails if it reads others. */
   readonly parameters?: string;
   /** Media type of the request body, if it is not a form. Parameters are then in the query string, and no log has the body. */

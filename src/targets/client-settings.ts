@@ -58,9 +58,26 @@ export interface ClientSettings {
   readonly proxy: ClientProxy | undefined;
 }
 
+type ConnectionKeys = 'tls_config' | 'proxy_url' | 'no_proxy' | 'proxy_from_environment' | 'proxy_connect_header';
+type Content = (inline: string, path: string) => string;
+
+const contentBy =
+  (readNamed: (path: string) => string): Content =>
+  (inline, path) =>
+    path === '' ? inline : readNamed(path).trim();
+
 /** `readNamed` reads a file that the section names. */
 export function clientSettingsOf(given: Given, readNamed: (path: string) => string, refuse: Refuse): ClientSettings {
-  const content = (inline: string, path: string): string => (path === '' ? inline : readNamed(path).trim());
+  return { headers: headersOf(given, contentBy(readNamed), refuse), ...connectionOf(given, readNamed, refuse) };
+}
+
+/** The same for a section that has no log-in. */
+export function connectionOf(
+  given: Pick<Given, ConnectionKeys>,
+  readNamed: (path: string) => string,
+  refuse: Refuse,
+): Pick<ClientSettings, 'tls' | 'proxy'> {
+  const content = contentBy(readNamed);
   const { tls_config: tls } = given;
   if (tls && !(tls.cert || tls.cert_file) !== !(tls.key || tls.key_file))
     refuse('tls_config', 'a client certificate and its key must be set together');
@@ -68,7 +85,6 @@ export function clientSettingsOf(given: Given, readNamed: (path: string) => stri
   const pem = (inline: string, path: string): string | undefined =>
     content(inline, path) || (path === '' ? undefined : refuse('tls_config', `${path} is empty`));
   return {
-    headers: headersOf(given, content, refuse),
     proxy: proxyOf(given, refuse),
     tls: tls && {
       ca: pem(tls.ca, tls.ca_file),
@@ -84,7 +100,7 @@ export function clientSettingsOf(given: Given, readNamed: (path: string) => stri
 
 function headersOf(
   { basic_auth: basic, authorization, bearer_token, bearer_token_file, http_headers }: Given,
-  content: (inline: string, path: string) => string,
+  content: Content,
   refuse: Refuse,
 ): Record<string, string> {
   const token = content(bearer_token, bearer_token_file);
@@ -107,7 +123,7 @@ function headersOf(
   return Object.fromEntries(headers);
 }
 
-function proxyOf(given: Given, refuse: Refuse): ClientProxy | undefined {
+function proxyOf(given: Pick<Given, ConnectionKeys>, refuse: Refuse): ClientProxy | undefined {
   const {
     proxy_url: url,
     no_proxy: exceptions,

@@ -1,4 +1,4 @@
-export { checkHeader, clientKeys, type ClientSettings, clientSettingsOf } from './client-settings.ts';
+export { checkHeader, clientKeys, type ClientSettings, clientSettingsOf, connectionOf } from './client-settings.ts';
 export {
   confinedFiles,
   type Confinement,

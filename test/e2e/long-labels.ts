@@ -118,6 +118,7 @@ export function requestsFor(job: string): Record<QueryEndpoint, RouteRequest[]> 
     retention_preview: api(`admin/retention/preview?match=${all}&before=${endMs / 1000}`),
     tsdb: api('status/tsdb'),
     tsdb_blocks: api('status/tsdb/blocks'),
+    metadata: [],
     format_query: [],
     parse_query: [],
     rules: [],

@@ -2,6 +2,7 @@
 import { Link, Route, Router, Switch } from 'wouter-preact';
 import { nodeUrl } from '../base/node-api.ts';
 import { useTitle } from '../base/title.ts';
+import { isUnrestricted, user } from '../base/user.ts';
 import { type Page, pages } from '../pages.ts';
 import { loadedComponent } from '../parts/loaded-component.tsx';
 import { DisplaySettings } from './display-settings.tsx';
@@ -26,7 +27,7 @@ export function Frame() {
             Timbala
           </Link>
           <Navigation />
-          <ProblemMark />
+          {isUnrestricted() && <ProblemMark />}
           <User />
           <DisplaySettings />
         </div>
@@ -53,5 +54,20 @@ function LoadedPage({ page }: { readonly page: Page }) {
   // Until the page says more.
   useTitle(page.title);
   const Content = contents.get(page);
-  return Content ? <Content /> : null;
+  if (page.isOfSeries || isUnrestricted()) return Content ? <Content /> : null;
+  return user.value ? <ClosedPage title={page.title} /> : null;
+}
+
+/** For a restricted user who has followed a link. */
+function ClosedPage({ title }: { readonly title: string }) {
+  return (
+    <>
+      <h1>{title}</h1>
+      <p>
+        You may read only some series, and this page could show others. You can query{' '}
+        <Link href="/query?g0.expr=ALERTS&g0.tab=table">your alerts</Link> and{' '}
+        <Link href="/query?g0.expr=up&g0.tab=table">your targets</Link>.
+      </p>
+    </>
+  );
 }

@@ -47,7 +47,10 @@ export function Navigation() {
     <div class="frame-pages">
       <nav ref={row} aria-label="Pages" onScroll={measure}>
         {pages
-          .filter(({ isOfNode }) => !isOfNode || user.value?.isOperator !== false)
+          .filter(
+            ({ isOfNode, isOfSeries }) =>
+              isOfSeries || (!user.value?.series && (!isOfNode || user.value?.isOperator !== false)),
+          )
           .map((page) => (
             <PageLink key={page.path} page={page} />
           ))}

@@ -1,4 +1,4 @@
-// Who is logged in, the choice among their tenants, and the way out; nothing on a node that asks nobody for a name.
+// Who is logged in, what they may see, the choice among their tenants, and the way out; nothing on a node that asks nobody for a name.
 import { ask, chosenTenant, nodeUrl } from '../base/node-api.ts';
 import { useLoaded } from '../base/loaded.ts';
 import { askUser, chooseTenant, user } from '../base/user.ts';
@@ -35,17 +35,30 @@ function TenantChoice({ bound }: { readonly bound: readonly string[] }) {
 export function User() {
   useLoaded('user', askUser);
   if (!user.value?.isLogInOn) return null;
-  const { name, tenants = [] } = user.value;
+  const { name, displayName = name, roles, series, tenants = [] } = user.value;
   const hasChoice = tenants.length > 1 || tenants.includes('*');
   return (
     <>
       {hasChoice && <TenantChoice bound={tenants} />}
       <div class="display">
-        <button type="button" class="quiet" popovertarget="user-menu">
-          {name}
+        <button type="button" class="quiet frame-user" popovertarget="user-menu" title={name}>
+          {displayName}
         </button>
         <div id="user-menu" popover="auto" class="menu">
           {!hasChoice && tenants.length > 0 && <p class="quiet-text">Tenant {tenants[0]}</p>}
+          <p class="quiet-text">{`${roles.length > 1 ? 'Roles' : 'Role'} ${roles.join(', ')}`}</p>
+          {series && (
+            <div class="frame-series">
+              <p class="quiet-text">You see only the series that match</p>
+              <ul aria-label="Your series">
+                {series.map((selector) => (
+                  <li key={selector}>
+                    <bdi class="series-name">{selector}</bdi>
+                  </li>
+                ))}
+              </ul>
+            </div>
+          )}
           <button type="button" onClick={() => void logOut()}>
             Log out
           </button>

@@ -22,7 +22,8 @@ export class AnswerWriter {
   }
 
   async write(message: IncomingMessage, response: ServerResponse, answer: HttpAnswer): Promise<void> {
-    const { status, headers, body } = answer;
+    const { status, headers, cookies, body } = answer;
+    if (cookies) response.setHeader('set-cookie', cookies);
     if (!message.complete && !(Number(message.headers['content-length'] ?? Infinity) <= discardedBodyBytesMax)) {
       // The rest of the body is not read, so the connection must end with this answer.
       response.setHeader('connection', 'close');

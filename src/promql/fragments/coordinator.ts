@@ -1,7 +1,7 @@
 // Gets the fragments of one aggregation, so that each series is in exactly one of them. Usually that is one request. If series
 // are scattered (census.ts), the coordinator first takes a census: a summary, and the list of all series only if that is not enough. The
 // owners then aggregate the leads, and the coordinator makes one more fragment from the samples of the series that have none.
-import { declined, type Labels, matchersFor, type Tenants, type Tried } from '../../model/index.ts';
+import { declined, type Labels, matchersFor, type Permitted, type Tenants, type Tried } from '../../model/index.ts';
 import type { Hints } from '../known-selectors.ts';
 import type { ReplicaLabels } from '../pairs/replica-labels.ts';
 import { neighbourMs } from '../pairs/shown-samples.ts';
@@ -38,6 +38,7 @@ export interface CoordinatorOptions {
   readonly noteFallback: NonNullable<Queryable['noteFallback']>;
   readonly replicaLabels: ReplicaLabels;
   readonly tenants: Tenants;
+  readonly permitted?: Permitted | undefined;
   readonly censuses: Hints<CensusTask>;
 }
 
@@ -86,8 +87,14 @@ export class FragmentCoordinator {
     begin: BeginSum<Sum>,
     control: QueryControl,
   ): Promise<Tried<Sum>> {
-    const { replicaLabels, tenants, censuses } = this.#options;
-    const request = { ...decodeFragmentRequest(encoded), replicaLabels: replicaLabels.furtherNames, tenants, matchers };
+    const { replicaLabels, tenants, permitted, censuses } = this.#options;
+    const request = {
+      ...decodeFragmentRequest(encoded),
+      replicaLabels: replicaLabels.furtherNames,
+      tenants,
+      permitted,
+      matchers,
+    };
     const known = censuses.get(keyOf(request));
     if (!known) {
       const counted = new CountedControl(control);

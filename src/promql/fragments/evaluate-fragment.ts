@@ -18,6 +18,7 @@ import { collectSelectors } from '../plan/selectors.ts';
 import { stretchesOf, stretchMsUsual } from '../plan/stretches.ts';
 import { CountedControl } from '../query-control.ts';
 import type { QueryControl, SelectedSeries, SelectRequest } from '../queryable.ts';
+import { selectPermitted } from '../tenants/permitted-series.ts';
 import { selectOfTenants } from '../tenants/tenant-series.ts';
 import { encodeCensus, summaryOf } from './census.ts';
 import { encodeFragment, encodeNamingFragment } from './fragment-frame.ts';
@@ -58,12 +59,12 @@ export async function evaluateFragment(
   options: FragmentOptions = {},
 ): Promise<Uint8Array<ArrayBuffer>> {
   const request = decodeFragmentRequest(encoded);
-  const { task, tenants = defaultTenants } = request;
+  const { task, tenants = defaultTenants, permitted } = request;
   const { pause = noPause } = options;
   const pushable = locate(request);
   const { matchers } = pushable.selector;
   const own: StoredShare = {
-    select: selectOfTenants(share, tenants),
+    select: selectPermitted(selectOfTenants(share, tenants), permitted),
     fingerprint: (labels) => share.fingerprint(labels),
   };
   const series = new ShareSeries(own, new ReplicaLabels(request.replicaLabels), matchers);

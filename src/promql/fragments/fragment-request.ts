@@ -2,10 +2,17 @@
 // position of the aggregation. The other node plans the query again, so that everything that depends on its text and times is equal, even
 // positions in annotations.
 import { ByteReader, ByteWriter, TimbalaError } from '../../base/index.ts';
-import { defaultTenant, defaultTenants, onlyTenant, type Tenants } from '../../model/index.ts';
+import {
+  defaultTenant,
+  defaultTenants,
+  type MatchOperator,
+  onlyTenant,
+  type Permitted,
+  type Tenants,
+} from '../../model/index.ts';
 import type { TimedQuery } from '../plan/planner.ts';
 import type { StepReach } from '../queryable.ts';
-import { readIds, readLabels, readList, writeIds, writeLabels, writeList } from './fields.ts';
+import { corrupt, readIds, readLabels, readList, writeIds, writeLabels, writeList } from './fields.ts';
 import type { Leads } from './leads.ts';
 
 export interface EvaluationRequest {
@@ -20,6 +27,8 @@ export interface EvaluationRequest {
   readonly replicaLabels: readonly string[];
   /** Left out: `default`. */
   readonly tenants?: Tenants;
+  /** Undefined: the reader is not restricted. */
+  readonly permitted?: Permitted | undefined;
   /** Left out: aggregate all series, which must be floats without replica labels. */
   readonly task?: Task;
 }
@@ -29,11 +38,15 @@ export type CensusTask = 'summary' | 'list';
 export type Task = CensusTask | Leads | 'alike';
 /** By their numbers in the format. */
 const taskNames = ['summary', 'list', 'leads', 'alike'] as const;
+const operators: readonly MatchOperator[] = ['=', '!=', '=~', '!~'];
 
 /** The first byte. Other requests between nodes begin with another one. */
 export const fragmentRequestKind = 2;
-/** Version 2 adds replica labels, 3 a task, and 4 tenants. The lowest one that serves is used, because older nodes refuse the others. */
-const versions = { plain: 1, scoped: 2, withTask: 3, withTenants: 4 };
+/**
+ * Version 2 adds replica labels, 3 a task, 4 tenants, and 5 the selectors of a restricted reader. The lowest one that serves is used,
+ * because older nodes refuse the others.
+ */
+const versions = { plain: 1, scoped: 2, withTask: 3, withTenants: 4, restricted: 5 };
 
 export function encodeFragmentRequest(request: EvaluationRequest): Uint8Array<ArrayBuffer> {
   const {
@@ -45,6 +58,7 @@ export function encodeFragmentRequest(request: EvaluationRequest): Uint8Array<Ar
     replicaLabels,
     task,
     tenants = defaultTenants,
+    permitted,
   } = request;
   const version = versionOf(request);
   const writer = new ByteWriter();
@@ -60,13 +74,25 @@ export function encodeFragmentRequest(request: EvaluationRequest): Uint8Array<Ar
   if (version >= versions.scoped) writeList(writer, replicaLabels, (name) => writer.string(name));
   if (version >= versions.withTenants)
     writeList(writer, tenants === 'all' ? [] : tenants, (name) => writer.string(name));
+  if (permitted) writePermitted(writer, permitted);
   if (task) writeTask(writer, task);
   return writer.copy();
 }
 
-function versionOf({ replicaLabels, task, tenants = defaultTenants }: EvaluationRequest): number {
+function versionOf({ replicaLabels, task, tenants = defaultTenants, permitted }: EvaluationRequest): number {
+  if (permitted) return versions.restricted;
   if (onlyTenant(tenants) !== defaultTenant) return versions.withTenants;
   return task ? versions.withTask : replicaLabels.length > 0 ? versions.scoped : versions.plain;
+}
+
+function writePermitted(writer: ByteWriter, permitted: Permitted): void {
+  writeList(writer, permitted, (selector) =>
+    writeList(writer, selector, ([name, operator, value]) => {
+      writer.string(name);
+      writer.u8(operators.indexOf(operator));
+      writer.string(value);
+    }),
+  );
 }
 
 function writeTask(writer: ByteWriter, task: Task): void {
@@ -84,7 +110,7 @@ function writeTask(writer: ByteWriter, task: Task): void {
 export function decodeFragmentRequest(bytes: Uint8Array): EvaluationRequest {
   const reader = new ByteReader(bytes);
   const [kind, version] = [reader.u8(), reader.u8()];
-  if (kind !== fragmentRequestKind || version < versions.plain || version > versions.withTenants) {
+  if (kind !== fragmentRequestKind || version < versions.plain || version > versions.restricted) {
     throw unknown(`request of kind and version ${kind},${version}`);
   }
   const query = {
@@ -107,9 +133,29 @@ export function decodeFragmentRequest(bytes: Uint8Array): EvaluationRequest {
   const replicaLabels = version >= versions.scoped ? readList(reader, () => reader.string()) : [];
   const names = version >= versions.withTenants ? readList(reader, () => reader.string()) : undefined;
   const scope = names && { tenants: names.length === 0 ? ('all' as const) : names };
+  const restriction = version >= versions.restricted && { permitted: readPermitted(reader) };
   const task = version === versions.withTask || (scope && reader.remaining > 0) ? readTask(reader) : undefined;
   if (reader.remaining > 0) throw new TimbalaError('DECODE_OVERLONG', `${reader.remaining} bytes after the request`);
-  return { query, lookbackDeltaMs, positionStart, positionEnd, reach, replicaLabels, ...scope, ...(task && { task }) };
+  return {
+    query,
+    lookbackDeltaMs,
+    positionStart,
+    positionEnd,
+    reach,
+    replicaLabels,
+    ...scope,
+    ...restriction,
+    ...(task && { task }),
+  };
+}
+
+function readPermitted(reader: ByteReader): Permitted {
+  const readMatcher = () => {
+    const [name, operator, value] = [reader.string(), operators[reader.u8()], reader.string()];
+    if (!operator) throw corrupt('a matcher has an unknown operator');
+    return [name, operator, value] as const;
+  };
+  return readList(reader, () => readList(reader, readMatcher));
 }
 
 function readTask(reader: ByteReader): Task {

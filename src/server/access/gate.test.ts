@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hashSync } from 'bcryptjs';
 import { SimClock } from '../../../sim/clock.ts';
-import { NodeHashes, SystemRandom } from '../../node/index.ts';
+import { TestLog } from '../../../test/fixtures/server/node.ts';
+import { NodeHashes, NodeHttpClient, SystemRandom } from '../../node/index.ts';
 import type { HttpRequest } from '../../ports/index.ts';
 import { InlineWorkers } from '../inline-workers.ts';
 import type { ThreadPorts } from '../role.ts';
@@ -19,7 +20,14 @@ function configOf(password?: string): WebConfig {
 function openGate(): Gate {
   // The password worker uses no ports.
   const workers = new InlineWorkers({} as ThreadPorts);
-  const ports = { clock: new SimClock(0), hashes: new NodeHashes(), random: new SystemRandom(), workers };
+  const ports = {
+    clock: new SimClock(0),
+    hashes: new NodeHashes(),
+    random: new SystemRandom(),
+    workers,
+    log: new TestLog(),
+    client: new NodeHttpClient(),
+  };
   return new Gate(configOf('old'), ports, []);
 }
 

@@ -1,33 +1,29 @@
-// Checks the log-in of requests by the web configuration file: user and password, a token, or a browser session. A
+// Checks the log-in of requests by the web configuration file: user and password, a token, a JWT, or a browser session. A
 // password takes a tenth of a second to check, so the gate remembers earlier results, under a keyed hash of the header
 // and not under the password itself.
 import { LRUCache } from 'lru-cache';
 import { reportIfBug } from '../../base/index.ts';
-import { ApiError, errorAnswer, toApiError } from '../../api/index.ts';
-import type { Tenants } from '../../model/index.ts';
-import type { Clock, Hashes, HttpAnswer, HttpRequest, Random, Workers } from '../../ports/index.ts';
+import { ApiError, errorAnswer, type ProviderLogIn, toApiError } from '../../api/index.ts';
+import type { HttpAnswer, HttpRequest, Random, Workers } from '../../ports/index.ts';
+import { cookie, cookieOf, sessionCookie } from './cookies.ts';
+import type { SignOn, SignOnPorts, Site } from './oidc/sign-on.ts';
 import { Passwords } from './passwords.ts';
+import type { Identity, Role } from './permissions.ts';
 import { RateLimiter } from './rate-limiter.ts';
 import { Sessions, sessionMs } from './sessions.ts';
-import { hasLogIn, type Role, type WebConfig } from './web-config.ts';
+import { hasLogIn, type WebConfig } from './web-config.ts';
 
-export interface Identity {
-  readonly name: string;
-  readonly roles: readonly Role[];
-  /** Undefined: it is not bound. */
-  readonly tenants?: Tenants | undefined;
-}
-
-export interface GatePorts {
-  readonly clock: Clock;
-  readonly hashes: Hashes;
+export interface GatePorts extends SignOnPorts {
   readonly random: Random;
   readonly workers: Workers;
 }
 
 const allRoles: readonly Role[] = ['admin'];
 const rememberedMax = 1000;
-const sessionCookie = 'timbala-session';
+/** Each selector of a restricted user costs a selection. */
+const selectorsCountMax = 32;
+const tooOftenText =
+  'REQUESTS_TOO_MANY: there were more requests than rate_limit in the web configuration file allows; try again later';
 
 export interface Admission {
   /** The user or token, if the request has a valid log-in. */
@@ -37,25 +33,27 @@ export interface Admission {
 }
 
 export class Gate {
-  readonly #clock: Clock;
-  readonly #hashes: Hashes;
+  readonly #ports: GatePorts;
   readonly #passwords: Passwords;
   readonly #sessions: Sessions;
   readonly #sealKey = new Uint8Array(32);
-  /** By the seal of an Authorization header. Refused headers are remembered, too. */
+  /** By the seal of a name and its password. Refused ones are remembered, too. */
   readonly #remembered = new LRUCache<string, Promise<Identity | undefined>>({ max: rememberedMax });
+  #sessionKeys: readonly Uint8Array[] = [];
   #config: WebConfig;
   #limiter: RateLimiter | undefined;
+  /** Undefined until a file has `oidc`, so that other nodes do not load its libraries. */
+  #signOn: Promise<SignOn> | undefined;
+  #isClosed = false;
 
   /**
    * `sessionKeys`: keys that nodes share, so that a session is valid on all of them. Without any, sessions are valid
    * only on this node, until it stops.
    */
   constructor(config: WebConfig, ports: GatePorts, sessionKeys: readonly Uint8Array[]) {
-    this.#clock = ports.clock;
-    this.#hashes = ports.hashes;
+    this.#ports = ports;
     this.#passwords = new Passwords(ports.workers);
-    this.#sessions = new Sessions(ports.clock, ports.hashes);
+    this.#sessions = new Sessions(ports.clock, ports.hashes, () => this.#sessionKeys);
     ports.random.fill(this.#sealKey);
     this.setSessionKeys(sessionKeys);
     this.#config = config;
@@ -65,11 +63,19 @@ export class Gate {
   configure(config: WebConfig): void {
     this.#config = config;
     this.#remembered.clear();
-    this.#limiter = config.rateLimit && new RateLimiter(this.#clock, config.rateLimit);
+    this.#limiter = config.rateLimit && new RateLimiter(this.#ports.clock, config.rateLimit);
+    if (config.oidc) this.#signOn ??= this.#loadSignOn();
+    this.#signOn?.then((signOn) => signOn.follow()).catch(reportIfBug);
+  }
+
+  async #loadSignOn(): Promise<SignOn> {
+    const loaded = await import('./oidc/sign-on.ts');
+    const settings = () => (this.#isClosed ? undefined : this.#config.oidc);
+    return new loaded.SignOn(settings, () => this.#sessionKeys, this.#ports);
   }
 
   setSessionKeys(keys: readonly Uint8Array[]): void {
-    this.#sessions.setKeys(keys.length > 0 ? keys : [this.#sealKey]);
+    this.#sessionKeys = keys.length > 0 ? keys : [this.#sealKey];
   }
 
   /** False: everyone may do everything. */
@@ -85,38 +91,75 @@ export class Gate {
     try {
       who = await this.identify(request);
     } catch (error) {
-      return { refusal: errorAnswer(toApiError(error)) };
+      return { refusal: notIdentified(request, logInPath, toApiError(error)) };
     }
-    if (!who) return { refusal: logInNeeded(request, logInPath) };
-    const { name: user, roles } = who;
-    if (roles.includes(needed) || roles.includes('admin')) return { who };
-    const what = `ROLE_MISSING: ${JSON.stringify(user)} may not ${needed === 'rules' ? 'change rules' : needed} here`;
-    return { who, refusal: errorAnswer(new ApiError('forbidden', `${what}; ${this.#remedyFor(who, needed)}`)) };
+    if (!who) return { refusal: notIdentified(request, logInPath) };
+    const refused = this.#refusalOf(who, needed);
+    return { who, ...(refused && { refusal: errorAnswer(new ApiError('forbidden', refused)) }) };
   }
 
-  /** The user of a tenant does not learn the paths of the node. */
+  #refusalOf(who: Identity, needed: Role): string | undefined {
+    const { name, roles, permitted = [] } = who;
+    if (!roles.includes(needed) && !roles.includes('admin')) {
+      const what = `ROLE_MISSING: ${JSON.stringify(name)} may not ${needed === 'rules' ? 'change rules' : needed} here`;
+      return `${what}; ${this.#remedyFor(who, needed)}`;
+    }
+    if (permitted.length <= selectorsCountMax) return undefined;
+    const what = `SELECTORS_TOO_MANY: the series of ${JSON.stringify(name)} take ${permitted.length} selectors`;
+    return `${what}, and at most ${selectorsCountMax} are allowed; ask an operator to combine them with =~`;
+  }
+
+  /** Only users of the file that see all data learn the paths of the node. */
   #remedyFor(who: Identity, needed: Role): string {
-    if (who.tenants !== undefined && who.tenants !== 'all') return `ask an operator for the role ${needed}`;
+    const isBound = who.tenants !== undefined && who.tenants !== 'all';
+    if (isBound || who.permitted || who.displayName !== undefined) return `ask an operator for the role ${needed}`;
     const index = this.#config.tokens.findIndex((token) => token === who);
     const at = index < 0 ? ['roles', who.name] : ['tokens', `${index}`, 'roles'];
     return `add the role ${needed} to timbala.${at[0]} in ${this.#config.placeOf(['timbala', ...at])}`;
   }
 
   /**
-   * Undefined: the request has no valid log-in. A session counts if the header is of no use: a proxy may add one of its
-   * own, and a browser may remember an old password. Throws LOG_IN_BUSY.
+   * Undefined: the request has no valid log-in. A session counts if the header Authorization is of no use: a proxy may add one of its
+   * own, and a browser may remember an old password. Throws LOG_IN_BUSY, and ApiError for a user of the provider.
    */
-  identify(request: HttpRequest): Promise<Identity | undefined> | Identity | undefined {
+  async identify(request: HttpRequest): Promise<Identity | undefined> {
+    // Grafana sends this header beside an access token, or beside credentials of its own that may see more.
+    const idToken = this.#config.oidc && request.header('x-id-token');
+    if (idToken !== undefined) return (await this.#signOn)?.userOfToken(idToken, this.#ports.hashes.plain(idToken));
     const authorization = request.header('authorization');
-    if (!authorization) return this.#ofSession(request);
-    return this.#authorized(authorization).then((who) => who ?? this.#ofSession(request));
+    let who: Identity | undefined;
+    try {
+      who = authorization ? await this.#authorized(authorization) : undefined;
+    } catch (error) {
+      who = await this.#ofSession(request);
+      if (!who) throw error;
+    }
+    return who ?? this.#ofSession(request);
+  }
+
+  get hasPasswords(): boolean {
+    return this.#config.users.size > 0;
+  }
+
+  /** Undefined unless browsers can log in at a provider. */
+  providerLogIn(site: Site): ProviderLogIn | undefined {
+    const [signOn, { oidc }] = [this.#signOn, this.#config];
+    if (!signOn || !oidc?.login) return undefined;
+    const admitted = (): Promise<SignOn> =>
+      this.#limiter?.take() === false ? Promise.reject(new ApiError('unavailable', tooOftenText)) : signOn;
+    return {
+      name: new URL(oidc.issuer).host,
+      siteUrl: site.url,
+      begin: async (to) => (await admitted()).begin(to, site),
+      end: async (request) => (await admitted()).end(request, site),
+    };
   }
 
   /** Returns the session cookie for the browser; undefined: the name or the password is wrong. Throws LOG_IN_BUSY. */
   async logIn(user: string, password: string, isSecure: boolean): Promise<string | undefined> {
     if (!(await this.#isRight(user, password))) return undefined;
     const session = this.#sessions.open(user, this.#config.users.get(user) ?? '');
-    return cookie(session, sessionMs / 1000, isSecure);
+    return cookie(sessionCookie, session, sessionMs, { isSecure });
   }
 
   /** Whether the request has the cookie of a session, valid or not. */
@@ -126,37 +169,44 @@ export class Gate {
 
   /** Returns the cookie that ends a session. */
   logOut(isSecure: boolean): string {
-    return cookie('', 0, isSecure);
+    return cookie(sessionCookie, '', 0, { isSecure });
   }
 
   async close(): Promise<void> {
+    this.#isClosed = true;
+    (await this.#signOn)?.follow();
     await this.#passwords.close();
   }
 
-  #ofSession(request: HttpRequest): Identity | undefined {
+  async #ofSession(request: HttpRequest): Promise<Identity | undefined> {
     const session = cookieOf(request, sessionCookie);
-    const user = session === undefined ? undefined : this.#sessions.userOf(session, this.#config.users);
-    return user === undefined ? undefined : this.#identityOf(user);
+    if (session === undefined) return undefined;
+    const user = this.#sessions.userOf(session, this.#config.users);
+    return user === undefined ? (await this.#signOn)?.userOfSession(session) : this.#identityOf(user);
   }
 
-  #authorized(authorization: string): Promise<Identity | undefined> {
-    const seal = this.#hashes.keyed(this.#sealKey, authorization);
+  async #authorized(authorization: string): Promise<Identity | undefined> {
+    const [, scheme = '', credentials = ''] = /^(\w+) +(\S+)\s*$/.exec(authorization) ?? [];
+    if (scheme.toLowerCase() === 'basic') return this.#ofPassword(credentials);
+    if (scheme.toLowerCase() !== 'bearer') return undefined;
+    const sha256 = this.#ports.hashes.plain(credentials);
+    const token = this.#config.tokens.find((each) => each.sha256 === sha256);
+    return token ?? (credentials.includes('.') ? (await this.#signOn)?.userOfToken(credentials, sha256) : undefined);
+  }
+
+  #ofPassword(credentials: string): Promise<Identity | undefined> {
+    const seal = this.#ports.hashes.keyed(this.#sealKey, credentials);
     const remembered = this.#remembered.get(seal);
     if (remembered) return remembered;
-    const identified = this.#check(authorization);
+    const identified = this.#checkPassword(credentials);
     this.#remembered.set(seal, identified);
     // A check that failed to run must not be remembered as a refusal.
     identified.catch((error: unknown) => reportIfBug(error) ?? this.#remembered.delete(seal));
     return identified;
   }
 
-  async #check(authorization: string): Promise<Identity | undefined> {
-    const [, scheme = '', credentials = ''] = /^(\w+) +(\S+)\s*$/.exec(authorization) ?? [];
-    if (scheme.toLowerCase() === 'bearer') {
-      const sha256 = this.#hashes.plain(credentials);
-      return this.#config.tokens.find((token) => token.sha256 === sha256);
-    }
-    const text = scheme.toLowerCase() === 'basic' ? textOfBase64(credentials) : undefined;
+  async #checkPassword(credentials: string): Promise<Identity | undefined> {
+    const text = textOfBase64(credentials);
     const colon = text?.indexOf(':') ?? -1;
     if (text === undefined || colon < 0) return undefined;
     const user = text.slice(0, colon);
@@ -176,19 +226,9 @@ export class Gate {
   }
 
   #identityOf(user: string): Identity {
-    const { roles, tenants } = this.#config;
-    return { name: user, roles: roles.get(user) ?? allRoles, tenants: tenants.get(user) };
+    const { roles, tenants, series } = this.#config;
+    return { name: user, roles: roles.get(user) ?? allRoles, tenants: tenants.get(user), permitted: series.get(user) };
   }
-}
-
-function cookie(value: string, ageSeconds: number, isSecure: boolean): string {
-  const secure = isSecure ? '; Secure' : '';
-  return `${sessionCookie}=${value}; Path=/; Max-Age=${ageSeconds}; HttpOnly; SameSite=Lax${secure}`;
-}
-
-function cookieOf(request: HttpRequest, name: string): string | undefined {
-  const pairs = (request.header('cookie') ?? '').split(';').map((pair) => pair.trim());
-  return pairs.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1);
 }
 
 function textOfBase64(encoded: string): string | undefined {
@@ -201,14 +241,13 @@ function textOfBase64(encoded: string): string | undefined {
 
 /** Writes get 503, because Prometheus repeats them after 503 and drops them after 429. */
 function tooOften(needed: Role): HttpAnswer {
-  const text =
-    'REQUESTS_TOO_MANY: there were more requests than rate_limit in the web configuration file allows; try again later\n';
   const headers = { 'content-type': 'text/plain; charset=utf-8', 'retry-after': '1' };
-  return { status: needed === 'write' ? 503 : 429, headers, body: text };
+  return { status: needed === 'write' ? 503 : 429, headers, body: `${tooOftenText}\n` };
 }
 
-/** Sends a person to the log-in page, and tells a program which header to send. */
-function logInNeeded(request: HttpRequest, logInPath: string): HttpAnswer {
+/** Sends a person to the log-in page, and tells a program which header to send, or what is wrong with its token. */
+function notIdentified(request: HttpRequest, logInPath: string, failure?: ApiError): HttpAnswer {
+  if (failure && failure.type !== 'unauthorized' && failure.type !== 'forbidden') return errorAnswer(failure);
   const mode = request.header('sec-fetch-mode');
   const isPage = mode === undefined ? /\btext\/html\b/.test(request.header('accept') ?? '') : mode === 'navigate';
   const headers = { 'cache-control': 'no-store' };
@@ -217,9 +256,10 @@ function logInNeeded(request: HttpRequest, logInPath: string): HttpAnswer {
   const what = isWrong
     ? 'LOG_IN_REFUSED: the name, the password or the token is wrong; a proxy may have sent its own Authorization header'
     : 'LOG_IN_NEEDED: log in with a name and a password, or with a token';
-  const answer = errorAnswer(new ApiError('unauthorized', what));
+  const answer = errorAnswer(failure ?? new ApiError('unauthorized', what));
+  if (answer.status !== 401) return answer;
   // With this header, browsers open their own password dialog, even for requests of scripts.
-  const challenge =
-    mode === undefined || mode === 'navigate' ? { 'www-authenticate': 'Basic realm="Timbala", charset="UTF-8"' } : {};
+  const wanted = failure ? 'Bearer realm="Timbala", error="invalid_token"' : 'Basic realm="Timbala", charset="UTF-8"';
+  const challenge = mode === undefined || mode === 'navigate' ? { 'www-authenticate': wanted } : {};
   return { ...answer, headers: { ...answer.headers, ...headers, ...challenge } };
 }

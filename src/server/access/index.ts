@@ -1,2 +1,4 @@
-export type { Gate, Identity } from './gate.ts';
+export type { Gate } from './gate.ts';
+export type { Identity } from './permissions.ts';
 export { WebAccess, type WebAccessPorts } from './web-access.ts';
+export { isWebConfig, parseWebConfig } from './web-config.ts';

@@ -1,45 +1,35 @@
-// Browser sessions. The cookie holds the user's name, an expiry time, and a seal over both and the hash of the
-// password. The node stores nothing, so a session survives a restart and is valid on every node with the same keys. A
-// new password ends it.
+// Sessions of browsers that have logged in with a password. The cookie holds the user's name, an expiry time, and a signature over both
+// and the hash of the password. So a session survives a restart, is valid on every node with the same keys, and ends with a new password.
 import { dayMs } from '../../base/index.ts';
 import type { Clock, Hashes } from '../../ports/index.ts';
+import { Signer, type SigningKeys } from './cookies.ts';
 
 export const sessionMs = 7 * dayMs;
 
+const signedText = (endMs: number, user: string, hash: string): string => `${endMs}\n${hash}\n${user}`;
+
 export class Sessions {
   readonly #clock: Clock;
-  readonly #hashes: Hashes;
-  #keys: readonly Uint8Array[] = [];
+  readonly #signer: Signer;
 
-  constructor(clock: Clock, hashes: Hashes) {
+  constructor(clock: Clock, hashes: Hashes, keys: SigningKeys) {
     this.#clock = clock;
-    this.#hashes = hashes;
-  }
-
-  /** The first key makes new seals; seals of all keys are valid. The keys may also serve other purposes. */
-  setKeys(keys: readonly Uint8Array[]): void {
-    const encoder = new TextEncoder();
-    this.#keys = keys.map((key) => encoder.encode(this.#hashes.keyed(key, 'sessions of browsers')));
+    this.#signer = new Signer(hashes, keys, 'sessions of browsers');
   }
 
   /** Returns a session that can be used as the value of a cookie. */
   open(user: string, hash: string): string {
-    const [key = new Uint8Array()] = this.#keys;
     const endMs = this.#clock.nowMs() + sessionMs;
-    return `${endMs}.${this.#seal(key, endMs, user, hash)}.${encodeURIComponent(user)}`;
+    return `${endMs}.${this.#signer.sign(signedText(endMs, user, hash))}.${encodeURIComponent(user)}`;
   }
 
-  /** The user of a session. Undefined if it has expired or its seal is not valid. */
+  /** The user of a session. Undefined if it has expired or its signature is not valid. */
   userOf(session: string, users: ReadonlyMap<string, string>): string | undefined {
-    const [, end = '', seal = '', encodedUser = ''] = /^(\d{1,15})\.([0-9a-f]{64})\.(.*)$/.exec(session) ?? [];
+    const [, end = '', signature = '', encodedUser = ''] = /^(\d{1,15})\.([0-9a-f]{64})\.(.*)$/.exec(session) ?? [];
     const user = decoded(encodedUser);
     const hash = user === undefined ? undefined : users.get(user);
     if (user === undefined || hash === undefined || Number(end) <= this.#clock.nowMs()) return undefined;
-    return this.#keys.some((key) => isSame(this.#seal(key, Number(end), user, hash), seal)) ? user : undefined;
-  }
-
-  #seal(key: Uint8Array, endMs: number, user: string, hash: string): string {
-    return this.#hashes.keyed(key, `${endMs}\n${hash}\n${user}`);
+    return this.#signer.verifies(signedText(Number(end), user, hash), signature) ? user : undefined;
   }
 }
 
@@ -49,11 +39,4 @@ function decoded(text: string): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** Takes the same time wherever the texts differ, so that nobody can guess a seal by timing. */
-function isSame(a: string, b: string): boolean {
-  let difference = a.length ^ b.length;
-  for (let i = 0; i < a.length; i++) difference |= a.charCodeAt(i) ^ b.charCodeAt(i);
-  return difference === 0;
 }

@@ -10,10 +10,11 @@ export interface WatchedWebConfig extends Pick<WatchedFile<WebConfig>, 'config' 
   watch(onChange: (config: WebConfig) => void): void;
 }
 
-/** Throws WEB_CONFIG. */
+/** Throws WEB_CONFIG. `loginObstacle`: why browsers could not log in at a provider on this node. */
 export async function openWebConfig(
   path: string,
   { clock, log, files }: { readonly clock: Clock; readonly log: Log; readonly files: OperatorFiles },
+  loginObstacle?: string,
 ): Promise<WatchedWebConfig> {
   const file = await openWatchedFile({
     clock,
@@ -21,7 +22,10 @@ export async function openWebConfig(
     parse: (watched) =>
       withFiles(watched, ({ readText }) => {
         const read = (named: string): string => readText(named, 'WEB_CONFIG');
-        return parseWebConfig(read(path), path, (named) => read(beside(path, named)));
+        const config = parseWebConfig(read(path), path, (named) => read(beside(path, named)));
+        if (!config.oidc?.login || loginObstacle === undefined) return config;
+        const at = ['timbala', 'oidc', 'login'];
+        throw new TimbalaError('WEB_CONFIG', { place: config.placeOf(at), what: `${at.join('.')}: ${loginObstacle}` });
       }),
     onMistake: (fields) => log.error('web-config-not-read', fields),
   });
@@ -29,7 +33,7 @@ export async function openWebConfig(
   const watch = (onChange: (config: WebConfig) => void): void =>
     file.watch((config) => {
       if (isLogInOn && !hasLogIn(config)) {
-        const what = 'the file no longer has any user or token; to turn authentication off, restart the node';
+        const what = 'the file no longer has any user or token, nor oidc; to turn authentication off, restart the node';
         throw new TimbalaError('WEB_CONFIG', `${path}: ${what}`);
       }
       onChange(config);

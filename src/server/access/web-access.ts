@@ -2,13 +2,13 @@
 // file.
 import type { LogInControl } from '../../api/index.ts';
 import type { HttpServer, HttpTls, Log, OperatorFiles } from '../../ports/index.ts';
+import type { NodeConfig } from '../config.ts';
 import type { Origins } from '../origins.ts';
 import { Gate, type GatePorts } from './gate.ts';
 import { openWebConfig, type WatchedWebConfig } from './watched-config.ts';
 import type { WebConfig } from './web-config.ts';
 
 export interface WebAccessPorts extends GatePorts {
-  readonly log: Log;
   readonly files: OperatorFiles;
 }
 
@@ -21,6 +21,19 @@ const strictness: Readonly<Record<HttpTls['clients'], number>> = {
   verified: 2,
 };
 
+type Surroundings = Pick<NodeConfig, 'externalUrl' | 'cluster'>;
+
+const lacksSharedKey = ({ cluster }: Surroundings): boolean =>
+  cluster !== undefined && cluster.gossipKeyFile === undefined;
+
+function loginObstacle(node: Surroundings): string | undefined {
+  if (!node.externalUrl)
+    return 'the provider must send browsers back to a fixed URL; set --web-external-url, and restart the node';
+  if (lacksSharedKey(node))
+    return 'a login may end on another member than it began; set --gossip-key-file on all members';
+  return undefined;
+}
+
 export class WebAccess {
   readonly gate: Gate;
   readonly #watched: WatchedWebConfig;
@@ -28,8 +41,13 @@ export class WebAccess {
   #config: WebConfig;
 
   /** Throws WEB_CONFIG. */
-  static async open(path: string, ports: WebAccessPorts, sessionKeys: readonly Uint8Array[]): Promise<WebAccess> {
-    return new WebAccess(await openWebConfig(path, ports), ports, sessionKeys);
+  static async open(
+    path: string,
+    node: Surroundings,
+    ports: WebAccessPorts,
+    sessionKeys: readonly Uint8Array[],
+  ): Promise<WebAccess> {
+    return new WebAccess(await openWebConfig(path, ports, loginObstacle(node)), ports, sessionKeys);
   }
 
   private constructor(watched: WatchedWebConfig, ports: WebAccessPorts, sessionKeys: readonly Uint8Array[]) {
@@ -80,16 +98,19 @@ export class WebAccess {
     this.#log.warn('web-config-allows-no-client', { reason });
   }
 
-  /** `isSecure`: browsers use HTTPS to reach the node. `lacksSharedKey`: it is in a cluster without a gossip key. */
-  logInControl(origins: Origins, isSecure: boolean, lacksSharedKey: boolean): LogInControl {
-    const { gate } = this;
+  logInControl(origins: Origins, node: Surroundings): LogInControl {
+    const [{ gate }, { externalUrl }] = [this, node];
+    const isSecure = this.tls !== undefined || externalUrl?.protocol === 'https:';
+    const site = externalUrl && { url: new URL(externalUrl.href.replace(/\/*$/, '/')), isSecure };
     return {
       isOn: () => gate.isLogInOn,
+      hasPasswords: () => gate.hasPasswords,
+      provider: () => site && gate.providerLogIn(site),
       logIn: (user, password) => gate.logIn(user, password, isSecure),
       logOut: () => gate.logOut(isSecure),
       originRefusal: (request) => origins.refusal(request),
-      hasUnsharedSession: (request) => lacksSharedKey && gate.hasSession(request),
-      identify: async (request) => gate.identify(request),
+      hasUnsharedSession: (request) => lacksSharedKey(node) && gate.hasSession(request),
+      identify: (request) => gate.identify(request),
     };
   }
 

@@ -72,7 +72,9 @@ test('a file whose entries are all commented out sets nothing', () => {
     users: new Map(),
     roles: new Map(),
     tenants: new Map(),
+    series: new Map(),
     tokens: [],
+    oidc: undefined,
     rateLimit: undefined,
   };
   for (const yaml of [

@@ -1,23 +1,18 @@
 // Parses the web configuration file: certificates, users, headers and a rate limit, in the format that Prometheus and
-// its exporters share. The section `timbala` with roles, tokens and tenants is our addition.
+// its exporters share. The section `timbala` with permissions, tokens and `oidc` is our addition.
 //
 // An empty value never widens access. Templates leave one if a variable is not set. It counts as missing only if that
 // lets nobody more in, and is a mistake otherwise.
 import * as z from 'zod';
 import { hourMs, minuteMs, secondMs } from '../../base/index.ts';
-import { isTenantName, tenantNameExpected, type Tenants } from '../../model/index.ts';
+import type { Permitted, Tenants } from '../../model/index.ts';
 import type { HttpTls } from '../../ports/index.ts';
 import { ConfigFile, numberOf } from '../../documents/yaml/index.ts';
+import { oidcSection, type OidcSettings, oidcSettingsOf } from './oidc-config.ts';
+import { checkRestriction, type Identity, permissionKeys, type Role } from './permissions.ts';
 
-/** The permissions of a user or a token. `admin` includes the others. `write` adds samples, but can't read any. */
-export type Role = 'read' | 'write' | 'backup' | 'rules' | 'admin';
-
-export interface ApiToken {
-  readonly name: string;
+export interface ApiToken extends Identity {
   readonly sha256: string;
-  readonly roles: readonly Role[];
-  /** Undefined: it is not bound. */
-  readonly tenants?: Tenants | undefined;
 }
 
 export interface RateLimit {
@@ -38,14 +33,18 @@ export interface WebConfig {
   readonly roles: ReadonlyMap<string, readonly Role[]>;
   /** Only users that are bound. */
   readonly tenants: ReadonlyMap<string, Tenants>;
+  /** Only users that may read no more than some series. */
+  readonly series: ReadonlyMap<string, Permitted>;
   readonly tokens: readonly ApiToken[];
+  readonly oidc: OidcSettings | undefined;
   readonly rateLimit: RateLimit | undefined;
   /** The file, and the line of an entry. */
   placeOf(at: readonly string[]): string;
 }
 
 /** False: everyone may do everything. */
-export const hasLogIn = ({ users, tokens }: WebConfig): boolean => users.size + tokens.length > 0;
+export const hasLogIn = ({ users, tokens, oidc }: WebConfig): boolean =>
+  users.size + tokens.length > 0 || oidc !== undefined;
 
 const text = z.string();
 const booleans: Readonly<Record<string, boolean>> = {
@@ -156,16 +155,7 @@ const httpSection = z.strictObject({
     .optional(),
 });
 
-const rolesExpected = 'expected a list of at least one role: read, write, backup, rules or admin';
-const roles = z.array(z.enum(['read', 'write', 'backup', 'rules', 'admin']), rolesExpected).min(1, rolesExpected);
-const tenantsExpected = "expected a list of at least one tenant, or ['*']";
-const tenants = z
-  .array(
-    z.string(tenantNameExpected).refine((name) => name === '*' || isTenantName(name), tenantNameExpected),
-    tenantsExpected,
-  )
-  .min(1, tenantsExpected)
-  .transform((names): Tenants => (names.includes('*') ? 'all' : [...new Set(names)].sort()));
+const { roles, tenants, series } = permissionKeys;
 const hashExpected = 'expected a bcrypt hash, as printed by `htpasswd -nBC 10 ""`';
 const bcryptHash = z.string(hashExpected).regex(/^\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}$/, hashExpected);
 const sha256 = z
@@ -173,7 +163,7 @@ const sha256 = z
   .regex(/^[0-9a-f]{64}$/i, 'expected 64 hexadecimal digits, as `printf %s TOKEN | sha256sum` prints them')
   .toLowerCase();
 
-const fileSchema = z.strictObject({
+export const webFileShape = z.strictObject({
   tls_server_config: tlsSection.optional(),
   http_server_config: httpSection.optional(),
   basic_auth_users: z.record(text, bcryptHash).optional(),
@@ -182,12 +172,16 @@ const fileSchema = z.strictObject({
     .strictObject({
       roles: z.record(text, roles).optional(),
       tenants: z.record(text, tenants).optional(),
-      tokens: z.array(z.strictObject({ name: text, sha256, roles, tenants: tenants.optional() })).optional(),
+      series: z.record(text, series).optional(),
+      tokens: z
+        .array(z.strictObject({ name: text, sha256, roles, tenants: tenants.optional(), series: series.optional() }))
+        .optional(),
+      oidc: oidcSection.optional(),
     })
     .optional(),
 });
 
-type FileConfig = z.output<typeof fileSchema>;
+type FileConfig = z.output<typeof webFileShape>;
 
 /**
  * `readNamed` reads a file that this one names, relative to its folder. Throws WEB_CONFIG, which names the line, and
@@ -195,7 +189,8 @@ type FileConfig = z.output<typeof fileSchema>;
  */
 export function parseWebConfig(yaml: string, path: string, readNamed: (path: string) => string): WebConfig {
   const file = new ConfigFile(yaml, path, 'WEB_CONFIG');
-  const parsed = fileSchema.safeParse(withoutEmpty(file.content, '') ?? {});
+  for (const name of ['series', 'oidc']) refuseAnyEmpty(file, ['timbala', name]);
+  const parsed = webFileShape.safeParse(withoutEmpty(file.content, '') ?? {});
   if (!parsed.success) {
     const [issue] = parsed.error.issues;
     throw file.mistake(issue?.path.map(String) ?? [], issue?.message ?? 'invalid');
@@ -209,12 +204,26 @@ export function parseWebConfig(yaml: string, path: string, readNamed: (path: str
     users: new Map(Object.entries(sections.basic_auth_users ?? {})),
     roles: new Map(Object.entries(sections.timbala?.roles ?? {})),
     tenants: new Map(Object.entries(sections.timbala?.tenants ?? {})),
-    tokens: sections.timbala?.tokens ?? [],
+    series: new Map(Object.entries(sections.timbala?.series ?? {})),
+    tokens: (sections.timbala?.tokens ?? []).map(({ series: permitted, ...token }) => ({ ...token, permitted })),
+    oidc: sections.timbala?.oidc && oidcSettingsOf(sections.timbala.oidc, file, readNamed),
     rateLimit: interval > 0 ? { intervalMs: interval, burst } : undefined,
     placeOf: (at) => file.placeOf(at),
   };
   checkLogIn(config, file);
   return config;
+}
+
+/** Tells this file from that of --config-file, for `timbala config check`. */
+export function isWebConfig(yaml: string, path: string): boolean {
+  const file = new ConfigFile(yaml, path, 'CONFIG_FILE');
+  const { timbala, ...ofPrometheus } = webFileShape.shape;
+  const keysAt = (...at: string[]): string[] => Object.keys(file.valueAt(at) || {});
+  const isOwn = (name: string): boolean => Object.hasOwn(timbala.unwrap().shape, name);
+  return (
+    keysAt().some((name) => Object.hasOwn(ofPrometheus, name)) ||
+    (keysAt().length === 1 && keysAt('timbala').some(isOwn))
+  );
 }
 
 /** Leaves out values that are empty or not set. `at`: the names that lead to `value`, each with a dot after it. */
@@ -240,18 +249,31 @@ function refuseEmpty(
   if (at) throw file.mistake(at, `is empty, so ${consequence}; fill it in, or remove the line if that is intended`);
 }
 
+/** Throws WEB_CONFIG if the entry is there, and it or anything in it has no value. Unlike older keys, `null` does not mean "not set". */
+function refuseAnyEmpty(file: ConfigFile, at: readonly string[]): void {
+  const value = file.valueAt(at);
+  if (value === undefined || (typeof value === 'string' && value !== '')) return;
+  const names = Object.keys(value ?? {});
+  if (names.length === 0) throw file.mistake(at, 'is empty; fill it in, or remove the line if that is intended');
+  for (const name of names) refuseAnyEmpty(file, [...at, name]);
+}
+
 function checkLogIn(config: WebConfig, file: ConfigFile): void {
   const { users } = config;
   if (users.has('')) throw file.mistake(['basic_auth_users', ''], 'the name of a user is empty');
-  for (const section of ['roles', 'tenants'] as const) {
-    const stranger = [...config[section].keys()].find((name) => !users.has(name));
+  for (const section of ['roles', 'tenants', 'series'] as const) {
+    const names = [...config[section].keys()];
+    const stranger = names.find((name) => !users.has(name));
     if (stranger !== undefined)
       throw file.mistake(['timbala', section, stranger], 'there is no such user in basic_auth_users');
+    const roleless = names.find((name) => !config.roles.has(name));
+    if (roleless !== undefined)
+      throw file.mistake(['timbala', section, roleless], 'this user would be admin; give it an entry in timbala.roles');
   }
-  const roleless = [...config.tenants.keys()].find((name) => !config.roles.has(name));
-  if (roleless !== undefined) {
-    throw file.mistake(['timbala', 'tenants', roleless], 'this user would be admin; give it an entry in timbala.roles');
-  }
+  for (const [name, given] of config.roles)
+    checkRestriction({ roles: given, permitted: config.series.get(name) }, file, ['timbala', 'series', name]);
+  for (const [index, token] of config.tokens.entries())
+    checkRestriction(token, file, ['timbala', 'tokens', `${index}`, 'series']);
   if (!hasLogIn(config)) {
     const consequence = 'anyone could read, write and delete';
     refuseEmpty(file, [], ['basic_auth_users', 'timbala'], consequence);

@@ -2,7 +2,7 @@
 // also starts traces, and knows the address for browsers.
 import { type KeptTrace, type LogInControl, noLogIn } from '../../api/index.ts';
 import type { Tenants } from '../../model/index.ts';
-import type { Http, HttpClient, HttpServer } from '../../ports/index.ts';
+import type { Http, HttpServer } from '../../ports/index.ts';
 import type { WebAccess, WebAccessPorts } from '../access/index.ts';
 import { AuditLog } from './audit-log.ts';
 import { formatHostPort, type NodeConfig } from '../config.ts';
@@ -16,7 +16,6 @@ import { openTraces, type Traces } from '../tracing/index.ts';
 
 export interface HttpFrontPorts extends WebAccessPorts {
   readonly http: Http;
-  readonly client: HttpClient;
   /** Reads the keys for gossip; the first encrypts. Empty: gossip is not encrypted. Throws GOSSIP_KEY. */
   readonly gossipKeys: () => Promise<readonly Uint8Array[]>;
 }
@@ -43,7 +42,7 @@ export class HttpFront {
     if (webConfigFile === undefined) return new HttpFront(config, ports, facts, undefined);
     // Loaded only if it is used: most nodes run without a log-in.
     const { WebAccess: Access } = await import('../access/index.ts');
-    return new HttpFront(config, ports, facts, await Access.open(webConfigFile, ports, await ports.gossipKeys()));
+    return new HttpFront(config, ports, facts, await Access.open(webConfigFile, config, ports, await ports.gossipKeys()));
   }
 
   private constructor(
@@ -65,11 +64,8 @@ export class HttpFront {
 
   /** What the routes need from this class. */
   get pageControls(): { logIn: LogInControl; trace(traceId: string, tenants: Tenants): readonly KeptTrace[] } {
-    const { cluster, externalUrl } = this.#config;
-    const isSecure = this.#isSecure || externalUrl?.protocol === 'https:';
-    const lacksSharedKey = cluster !== undefined && cluster.gossipKeyFile === undefined;
     return {
-      logIn: this.#access?.logInControl(this.#origins, isSecure, lacksSharedKey) ?? noLogIn,
+      logIn: this.#access?.logInControl(this.#origins, this.#config) ?? noLogIn,
       trace: (traceId, tenants) => this.#traces.get(traceId, tenants),
     };
   }

@@ -13,7 +13,7 @@ import type { NodeMetrics } from '../metrics/node-metrics.ts';
 import type { Origins } from '../origins.ts';
 import type { Access, NodeRoute } from '../route.ts';
 import { type SettingOrigins, withSettingNotes } from '../setting-notes.ts';
-import { type Caller, callerOf, choose, tenantHeader } from '../tenants/choice.ts';
+import { type Caller, callerOf, choose, refuseIfRestricted, tenantHeader } from '../tenants/choice.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 import type { Traces } from '../tracing/index.ts';
 
@@ -98,6 +98,7 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
     let caller = callerOf(who);
     let refused = notLetIn ?? refusal(request, access, guards);
     try {
+      refuseIfRestricted(caller, route);
       // Also if the role is missing: a command that may only write learns its tenant from the answer.
       if (who) caller = choose(caller, request, route.tenancy, guards.tenantSwitch.isOn);
       if (access === 'read' || access === 'backup') refuseRestrictions(request.queryText);
@@ -194,6 +195,7 @@ class CountedRequest implements HttpRequest {
   readonly user: string;
   readonly tenants: Caller['tenants'];
   readonly tenant: string | undefined;
+  readonly permitted: Caller['permitted'];
   readonly isBound: boolean;
   readonly isOperator: boolean;
   readonly span: Span | undefined;
@@ -219,6 +221,7 @@ class CountedRequest implements HttpRequest {
     } = request);
     ({ user: this.user, tenants: this.tenants, isBound: this.isBound, isOperator: this.isOperator } = caller);
     this.tenant = onlyTenant(caller.tenants);
+    this.permitted = caller.permitted;
     this.span = span;
     this.#request = request;
     this.#enter = enter;

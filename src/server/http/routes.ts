@@ -8,6 +8,7 @@ import {
   logOutHandler,
   manualHandler,
   prometheusPages,
+  providerLogInHandlers,
   redirectHandler,
   traceHandler,
   userHandler,
@@ -19,6 +20,7 @@ export function pageRoutes(interfaceFiles: InterfaceFiles, { logIn, trace }: Htt
   const page = interfacePageHandler(interfaceFiles);
   // Prometheus's links begin with /graph.
   const pages = ['', 'graph', ...interfacePages(interfaceFiles)];
+  const atProvider = providerLogInHandlers(logIn);
   const common = [
     ...pages.map((name) => route('read', `GET HEAD /${name}`, '', page)),
     ...Object.entries(prometheusPages).map(([path, to]) => route('read', `GET HEAD ${path}`, '', redirectHandler(to))),
@@ -29,6 +31,8 @@ export function pageRoutes(interfaceFiles: InterfaceFiles, { logIn, trace }: Htt
       route('read', `GET HEAD /docs/${path}`, '', manualHandler(interfaceFiles)),
     ),
     route('public', 'GET HEAD POST /login', '', logInHandler(logIn)),
+    route('public', 'GET /oidc-login', '', atProvider.begin),
+    route('public', 'GET /oidc-callback', '', atProvider.end),
     route('public', 'POST /logout', '', logOutHandler(logIn)),
     route('read', 'GET /api/v1/status/user', 'The current user', userHandler(logIn)),
   ];

@@ -287,6 +287,7 @@ export class QueryPool {
       id,
       endpoint,
       tenants,
+      permitted: request.permitted,
       parameterTexts,
       labelName: request.parameters['name'] ?? '',
       startTimestampsHeader: request.header('x-prometheus-use-start-timestamps'),

@@ -2,7 +2,7 @@
 // query can no longer fail. The main thread pulls further chunks one by one, so that it holds only one or two chunks
 // for a slow client.
 import { type GatheredReports, type QueryEndpoint } from '../../api/index.ts';
-import type { Tenants } from '../../model/index.ts';
+import type { Permitted, Tenants } from '../../model/index.ts';
 import type { EvaluatedSteps, TimeRange } from '../../promql/index.ts';
 import type { MetadataPage } from '../../storage/index.ts';
 import type { ContentEncoding } from './answer-encoder.ts';
@@ -18,6 +18,8 @@ export interface QueryCall {
   readonly id: number;
   readonly endpoint: QueryEndpoint;
   readonly tenants: Tenants;
+  /** Undefined: the user is not restricted. */
+  readonly permitted?: Permitted | undefined;
   /** Urlencoded parameters: the form in the body, then the query string. */
   readonly parameterTexts: readonly string[];
   readonly labelName: string;

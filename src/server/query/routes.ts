@@ -87,6 +87,25 @@ const answeredByWorkers: readonly QueryRoute[] = [
   ],
 ];
 
+/** Their answers come from the view of series alone, or from the request. */
+const servingRestricted: ReadonlySet<QueryEndpoint> = new Set([
+  'query',
+  'query_range',
+  'query_exemplars',
+  'federate',
+  'remote_read',
+  'series',
+  'series_nodes',
+  'labels',
+  'label_values',
+  'search_metric_names',
+  'search_label_names',
+  'search_label_values',
+  'cardinality',
+  'format_query',
+  'parse_query',
+]);
+
 export function queryRoutes(queries: QueryPool): NodeRoute[] {
   const handlerOf = (endpoint: QueryEndpoint): HttpHandler => {
     const readTexts = endpoint === 'remote_read' ? readRemoteReadTexts : undefined;
@@ -96,7 +115,7 @@ export function queryRoutes(queries: QueryPool): NodeRoute[] {
   const top = statusHandler(async (request) => queries.watched.top(overseenBy(request)));
   return [
     ...answeredByWorkers.map(([request, endpoint, text, parameters, details]) =>
-      route('read', request, text, handlerOf(endpoint), { isFollowed: true, tenancy: 'own', parameters, ...details }),
+      route('read', request, text, handlerOf(endpoint), { isFollowed: true, tenancy: 'own', servesRestricted: servingRestricted.has(endpoint), parameters, ...details }),
     ),
     route('read', 'GET /api/v1/status/active_queries', 'Running and waiting queries', active, { tenancy: 'own' }),
     route('read', 'GET /api/v1/status/top_queries', 'The slowest queries of the last hour', top, { tenancy: 'own' }),

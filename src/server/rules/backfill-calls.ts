@@ -2,8 +2,8 @@
 import type { BackfillCall, BackfillPart, PreviewedPart } from '../../api/index.ts';
 import { reportIfBug, TimbalaError } from '../../base/index.ts';
 import { globalName, groupOfName } from '../../documents/index.ts';
-import type { PlainSelector, TenantLimits } from '../../limits/index.ts';
-import { Matcher } from '../../model/index.ts';
+import type { TenantLimits } from '../../limits/index.ts';
+import { matchersOf } from '../../model/index.ts';
 import {
   admit,
   backfill,
@@ -25,8 +25,6 @@ export interface BackfillOrder extends BackfillCall {
   /** What is in force for the tenant. `--retention` is an entry without matchers. */
   readonly kept: Pick<TenantLimits, 'drop' | 'retention'>;
 }
-
-const matchersOf = (selector: PlainSelector): Matcher[] => selector.map((each) => new Matcher(...each));
 
 /** A backfill has many calls, which need not parse the same groups again. */
 let parsed = new Map<string, GroupDefinition | undefined>();

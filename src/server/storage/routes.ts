@@ -19,7 +19,9 @@ export function storageRoutes(services: NodeServices): NodeRoute[] {
   const deletes = new DeleteAllowance(clock);
   const flush = (): Promise<void> => ingester.call('flush', undefined);
   const compact = (): Promise<void> => compactor.call('compact', undefined);
-  const metadata = metadataHandler((metric, tenants) => ingester.call('metadata', { metric, tenants }));
+  const allMetadata = metadataHandler((metric, tenants) => ingester.call('metadata', { metric, tenants }));
+  const metadata: HttpHandler = (request) =>
+    request.permitted ? services.queries.answer(request, 'metadata', request.user) : allMetadata(request);
   const remove = deleteSeriesHandler({
     frontEnd,
     deleteSeries: (...what) => services.deleteSeries(...what),
@@ -43,6 +45,7 @@ export function storageRoutes(services: NodeServices): NodeRoute[] {
     route('read', 'GET /api/v1/metadata', 'Metric metadata: type, help and unit', metadata, {
       parameters: 'metric limit limit_per_metric',
       tenancy: 'own',
+      servesRestricted: true,
     }),
     route('admin', `${tsdb}/delete_series`, 'Deletes samples', remove, {
       parameters: 'match[] start end',

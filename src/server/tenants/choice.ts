@@ -1,4 +1,5 @@
-// Decides for which tenants a request acts, from the binding of its user, its header and its route (docs/operating/tenants.md).
+// Decides for which tenants a request acts, from the binding of its user, its header and its route (docs/operating/tenants.md). It also
+// keeps restricted users from the routes that would show them other series (docs/operating/sign-on.md).
 import { ApiError } from '../../api/index.ts';
 import {
   defaultTenants,
@@ -10,12 +11,12 @@ import {
 } from '../../model/index.ts';
 import type { HttpRequest } from '../../ports/index.ts';
 import type { Identity } from '../access/index.ts';
-import type { RouteTenancy } from '../route.ts';
+import type { NodeRoute, RouteTenancy } from '../route.ts';
 
 export const tenantHeader = 'x-scope-orgid';
 
 /** What a handler knows of the user of a request. */
-export type Caller = Required<Pick<HttpRequest, 'user' | 'tenants' | 'isOperator' | 'isBound'>>;
+export type Caller = Required<Pick<HttpRequest, 'user' | 'tenants' | 'isOperator' | 'isBound'>> & Pick<HttpRequest, 'permitted'>;
 
 /** Without a log-in, everybody may do everything. */
 const anybody: Caller = { user: '', tenants: defaultTenants, isOperator: true, isBound: false };
@@ -23,9 +24,16 @@ const anybody: Caller = { user: '', tenants: defaultTenants, isOperator: true, i
 /** `who` is undefined without a log-in. The tenants are those of the binding. */
 export function callerOf(who: Identity | undefined): Caller {
   if (!who) return anybody;
-  const { name: user, roles, tenants } = who;
+  const { name: user, roles, tenants, permitted } = who;
   const isOperator = roles.includes('admin') && (tenants === undefined || tenants === 'all');
-  return { user, tenants: tenants ?? defaultTenants, isOperator, isBound: tenants !== undefined };
+  return { user, tenants: tenants ?? defaultTenants, isOperator, isBound: tenants !== undefined, permitted };
+}
+
+/** Throws ApiError. */
+export function refuseIfRestricted({ user, permitted }: Caller, { tenancy, servesRestricted }: NodeRoute): void {
+  if (!permitted || servesRestricted || tenancy === 'none') return;
+  const what = `SERIES_RESTRICTED: ${JSON.stringify(user)} may read only some series, and this could show others`;
+  throw new ApiError('forbidden', `${what}; use queries instead, such as ALERTS for alerts and up for targets`);
 }
 
 /** The caller with the tenants that the request has chosen. `areOn`: whether any tenant may have data. Throws ApiError. */

@@ -1,10 +1,12 @@
 // Tells a sender where the limits can be changed that have kept its samples out. Only operators may change them, and the user of a tenant
 // does not learn the paths of the node.
-import type { Limits, PlainSelector, TenantLimits } from '../../limits/index.ts';
+import type { Limits, TenantLimits } from '../../limits/index.ts';
 import {
   defaultTenant,
   type Labels,
-  Matcher,
+  type Matcher,
+  matchersOf,
+  type PlainSelector,
   type SettingSource,
   tenantOf,
   whereLimitsChange,
@@ -43,7 +45,7 @@ export class LimitRemedies {
   }
 
   #selects(selector: PlainSelector, labels: Labels): boolean {
-    const matchers = this.#matchers.get(selector) ?? selector.map((each) => new Matcher(...each));
+    const matchers = this.#matchers.get(selector) ?? matchersOf(selector);
     this.#matchers.set(selector, matchers);
     return isSelected([matchers], labels);
   }

@@ -6,6 +6,7 @@ import { useLoaded } from '../../base/loaded.ts';
 import { ask, nodeNowMs } from '../../base/node-api.ts';
 import { nameLabel, quoted, selectorOf, visible, withoutLabels } from '../../base/series.ts';
 import { formatDuration } from '../../base/time.ts';
+import { isUnrestricted } from '../../base/user.ts';
 import { Annotations, FailureNotice } from '../../parts/notice.tsx';
 import { ActiveSeries } from './active-series.tsx';
 import { type CardinalityState, readAddress, writeAddress } from './address.ts';
@@ -40,7 +41,7 @@ export default function CardinalityPage() {
   return (
     <>
       <h1>Cardinality</h1>
-      {!isNarrowed && <ActiveSeries />}
+      {!isNarrowed && isUnrestricted() && <ActiveSeries />}
       <div class="cardinality-head">
         <h2>Stored series</h2>
         <div class="range">
@@ -63,14 +64,14 @@ export default function CardinalityPage() {
               </option>
             ))}
           </select>
-          <button
+          {isUnrestricted() && <button
             type="button"
             disabled={!isNarrowed}
             title={isNarrowed ? undefined : 'Choose a metric or a value first'}
             onClick={() => setIsDeleting(true)}
           >
             Delete …
-          </button>
+          </button>}
         </div>
       </div>
       <ul class="cardinality-filters" aria-label="Narrowed down to">

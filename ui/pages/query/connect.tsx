@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask, nodeUrl } from '../../base/node-api.ts';
-import { user } from '../../base/user.ts';
+import { isUnrestricted, user } from '../../base/user.ts';
 import { TextToCopy } from '../../parts/text-to-copy.tsx';
 
 /** Of the node's own metrics. */
@@ -30,8 +30,8 @@ export function Connect({ asked }: { readonly asked: string }) {
     return isOnlyOwn;
   };
   const { value: isShown } = useLoaded(asked, look, hasOthers ? undefined : checkMs);
-  // A bound user needs a log-in in these settings, which only the operator knows.
-  if (!isShown || hasOthers || user.value?.tenants) return null;
+  // A bound user needs a log-in in these settings, which only the operator knows. A restricted one can't tell what the node stores.
+  if (!isShown || hasOthers || user.value?.tenants || !isUnrestricted()) return null;
   return (
     <section class="connect">
       <h2>Store your metrics here</h2>

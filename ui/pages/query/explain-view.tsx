@@ -5,6 +5,7 @@ import { ApiFailure, ask, askByForm, nodeNowMs } from '../../base/node-api.ts';
 import { shortNumber } from '../../base/numbers.ts';
 import { selectorOf } from '../../base/series.ts';
 import { windowOf } from '../../base/time-window.ts';
+import { user } from '../../base/user.ts';
 import { FailureNotice } from '../../parts/notice.tsx';
 import { badgeOf } from '../../parts/results/runs.ts';
 import { SeriesName } from '../../parts/series-name.tsx';
@@ -45,8 +46,10 @@ async function explain(
     const parameters = { query: expression, ...range, explain: 'true', limit: 1 };
     const headers = { traceparent: `00-${traceId}-${randomHex(8)}-00` };
     const { data } = await askByForm<Answer>('query_range', parameters, signal, headers);
-    const way = await ask<{ readonly spans: readonly Span[] }>(`status/trace/${traceId}`, {}, signal);
-    return { ...none, ...data.explain, spans: way.data.spans };
+    const way = user.peek()?.series
+      ? undefined
+      : await ask<Pick<Explained, 'spans'>>(`status/trace/${traceId}`, {}, signal);
+    return { ...none, ...data.explain, spans: way?.data.spans ?? [] };
   } catch (error) {
     if (!(error instanceof ApiFailure)) throw error;
     return { ...none, failure: error };
@@ -140,8 +143,12 @@ function Explanation({ explained }: { readonly explained: Explained }) {
         </div>
       )}
       <Reads reads={reads} />
-      <h3>Trace of the request</h3>
-      <Way spans={spans} />
+      {spans.length > 0 && (
+        <>
+          <h3>Trace of the request</h3>
+          <Way spans={spans} />
+        </>
+      )}
     </div>
   );
 }

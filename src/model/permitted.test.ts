@@ -1,0 +1,48 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { Labels } from './labels.ts';
+import { matchersOf, type PlainSelector } from './matcher.ts';
+import { commonMatchers, joinSelectors } from './permitted.ts';
+
+const textsOf = (selectors: readonly PlainSelector[]): string[] => selectors.map((each) => matchersOf(each).join());
+
+test('selectors that differ in one value become one, whatever the order of their matchers', () => {
+  const joined = joinSelectors([
+    [
+      ['namespace', '=', 'shop'],
+      ['env', '=', 'live'],
+    ],
+    [
+      ['env', '=', 'live'],
+      ['namespace', '=', 'a.b|c'],
+    ],
+    [['job', '=', 'node']],
+    [['job', '=', 'node']],
+  ]);
+  assert.deepEqual(textsOf(joined).sort(), [String.raw`env="live",namespace=~"a\\.b\\|c|shop"`, 'job="node"']);
+});
+
+test('joined selectors permit the same series, and their common matchers hold for all of those', () => {
+  const values = ['', 'a', 'b', '.', 'a|b', '\\'];
+  const matcher = fc.oneof(
+    {
+      weight: 4,
+      arbitrary: fc.tuple(fc.constantFrom('x', 'y'), fc.constant('=' as const), fc.constantFrom(...values)),
+    },
+    fc.tuple(fc.constantFrom('x', 'y'), fc.constantFrom('!=' as const, '=~' as const), fc.constantFrom('a', 'a|b')),
+  );
+  const selectors = fc.array(fc.array(matcher, { minLength: 1, maxLength: 3 }), { minLength: 1, maxLength: 8 });
+  const series = values.flatMap((x) => values.map((y) => Labels.of({ ...(x && { x }), ...(y && { y }) })));
+  const permittedBy = (all: readonly PlainSelector[]): Labels[] => {
+    const compiled = all.map(matchersOf);
+    return series.filter((labels) => compiled.some((each) => each.every((one) => one.matchesLabels(labels))));
+  };
+  const property = fc.property(selectors, (given) => {
+    const joined = joinSelectors(given);
+    assert.deepEqual(permittedBy(joined), permittedBy(given));
+    for (const common of commonMatchers(joined))
+      assert.ok(permittedBy(given).every((labels) => common.matchesLabels(labels)));
+  });
+  fc.assert(property, { seed: 1, numRuns: 300 });
+});

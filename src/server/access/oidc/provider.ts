@@ -1,0 +1,145 @@
+// The discovery document and the keys of the OpenID Connect provider. The last good ones stay in use for as long as it is away, so an
+// outage stops only those with a new key. Nothing but a token with an unknown key, or a login, waits for a fetch.
+import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
+import { errorText, mib, minuteMs, reportIfBug, secondMs, utf8Text } from '../../../base/index.ts';
+import type { Clock, HttpClient, Log, StreamingClient, Timer } from '../../../ports/index.ts';
+import { isSafeUrl, type OidcSettings } from '../oidc-config.ts';
+
+const refreshMs = 5 * minuteMs;
+/** Anybody can send a token with an unknown key, so such fetches keep this distance. */
+const demandGapMs = 10 * secondMs;
+export const providerWaitMs = 5 * secondMs;
+export const providerBytesMax = mib;
+
+export interface ProviderPorts {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly client: HttpClient & StreamingClient;
+}
+
+export interface ProviderFacts {
+  readonly discovery: Readonly<Record<string, unknown>>;
+  /** It is the same object for as long as the keys are the same. */
+  readonly keys: ReturnType<typeof createLocalJWKSet>;
+}
+
+export class Provider {
+  readonly issuer: string;
+  /** A reload may replace it. */
+  connection: OidcSettings['connection'];
+  /** Undefined until the first fetch has succeeded. */
+  facts: ProviderFacts | undefined;
+  readonly #ports: ProviderPorts;
+  readonly #closed = new AbortController();
+  #keysText = '';
+  #fetching: Promise<boolean> | undefined;
+  #demandedMs = -Infinity;
+  #complaint = '';
+  #timer: Timer | undefined;
+
+  constructor({ issuer, connection }: OidcSettings, ports: ProviderPorts) {
+    this.issuer = issuer;
+    this.connection = connection;
+    this.#ports = ports;
+    void this.#fetch();
+  }
+
+  /**
+   * Tries to get newer facts until `suffice` holds. Resolves with false if that is not possible now. With true, they either suffice, or
+   * are what the provider has said after this call began.
+   */
+  async demand(suffice: (facts: ProviderFacts) => boolean | Promise<boolean>): Promise<boolean> {
+    const isEnough = async (): Promise<boolean> => this.facts !== undefined && suffice(this.facts);
+    const running = this.#fetching;
+    // A provider that has just failed is not awaited a second time.
+    if (running && !(await running)) return false;
+    if (await isEnough()) return true;
+    const nowMs = this.#ports.clock.monotonicMs();
+    if (nowMs < this.#demandedMs + demandGapMs) return this.#fetching ?? false;
+    this.#demandedMs = nowMs;
+    return this.#fetch();
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#closed.abort(new Error('the provider is no longer used'));
+  }
+
+  /** Never rejects. */
+  #fetch(): Promise<boolean> {
+    this.#timer?.cancel();
+    return (this.#fetching ??= this.#tryFetch().finally(() => {
+      this.#fetching = undefined;
+      if (!this.#closed.signal.aborted) this.#timer = this.#ports.clock.setTimer(refreshMs, () => void this.#fetch());
+    }));
+  }
+
+  async #tryFetch(): Promise<boolean> {
+    const [{ log }, { issuer }, complaint] = [this.#ports, this, this.#complaint];
+    const isNews = this.facts === undefined || complaint !== '';
+    try {
+      this.facts = await this.#fetchFacts();
+      this.#complaint = '';
+      if (isNews) log.info('oidc-keys-read', { issuer });
+      return true;
+    } catch (error) {
+      reportIfBug(error);
+      const reason = (this.#complaint = errorText(error));
+      const consequence = this.facts
+        ? 'the previous keys stay in use'
+        : 'its tokens get 503, and its users cannot log in';
+      if (reason !== complaint && !this.#closed.signal.aborted)
+        log.warn('oidc-keys-not-read', { issuer, reason, consequence });
+      return false;
+    }
+  }
+
+  async #fetchFacts(): Promise<ProviderFacts> {
+    const discovery = await this.#getJson(`${this.issuer.replace(/\/$/, '')}/.well-known/openid-configuration`);
+    const { issuer, jwks_uri: keysUrl } = discovery;
+    if (issuer !== this.issuer)
+      throw new Error(`the provider calls itself ${JSON.stringify(issuer)}; timbala.oidc.issuer must be exactly that`);
+    if (!isSafeUrl(keysUrl)) throw new Error('the jwks_uri of the provider is not a URL with https://');
+    const keySet = await this.#getJson(keysUrl);
+    if (!Array.isArray(keySet['keys']) || keySet['keys'].length === 0) throw new Error(`${keysUrl} lists no keys`);
+    const text = JSON.stringify(keySet);
+    const keys =
+      this.facts && text === this.#keysText ? this.facts.keys : createLocalJWKSet(keySet as unknown as JSONWebKeySet);
+    this.#keysText = text;
+    return { discovery, keys };
+  }
+
+  async #getJson(url: string): Promise<Record<string, unknown>> {
+    const { client, clock } = this.#ports;
+    const late = new AbortController();
+    const timer = clock.setTimer(providerWaitMs, () =>
+      late.abort(new Error('no complete response within five seconds')),
+    );
+    const pieces: Uint8Array[] = [];
+    let sizeBytes = 0;
+    try {
+      const options = { ...this.connection, headers: { accept: 'application/json' } };
+      await client.get(new URL(url), options, AbortSignal.any([this.#closed.signal, late.signal]), {
+        onHead(status) {
+          if (status !== 200)
+            throw new Error(
+              `HTTP status ${status}${status >= 300 && status < 400 ? '; redirects are not followed' : ''}`,
+            );
+          return true;
+        },
+        onData(piece) {
+          if ((sizeBytes += piece.length) > providerBytesMax) throw new Error('the response has more than 1 MiB');
+          pieces.push(piece);
+        },
+      });
+      return { ...(JSON.parse(utf8Text(Buffer.concat(pieces))) as object) };
+    } catch (cause) {
+      reportIfBug(cause);
+      throw new Error(`${url}: ${cause instanceof SyntaxError ? 'the response is not JSON' : errorText(cause)}`, {
+        cause,
+      });
+    } finally {
+      timer.cancel();
+    }
+  }
+}

@@ -1,0 +1,285 @@
+// JWTs at the gate. The provider is a server of two documents, because a real one would not sign most of these tokens.
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { exportJWK, generateKeyPair, type JWTHeaderParameters, SignJWT, UnsecuredJWT } from 'jose';
+import { SimClock } from '../../../../sim/clock.ts';
+import { TestLog } from '../../../../test/fixtures/server/node.ts';
+import { serve } from '../../../../test/scrape/support.ts';
+import { hourMs, mib, minuteMs, secondMs } from '../../../base/index.ts';
+import { matchersOf } from '../../../model/index.ts';
+import { NodeHashes, NodeHttpClient, SystemRandom } from '../../../node/index.ts';
+import type { HttpRequest } from '../../../ports/index.ts';
+import { InlineWorkers } from '../../inline-workers.ts';
+import type { ThreadPorts } from '../../role.ts';
+import { Gate } from '../gate.ts';
+import type { Role } from '../permissions.ts';
+import { parseWebConfig } from '../web-config.ts';
+
+const startSeconds = 1_800_000_000;
+const hashes = new NodeHashes();
+
+async function newKey(kid: string) {
+  const { privateKey, publicKey } = await generateKeyPair('ES256');
+  return { kid, privateKey, jwk: { ...(await exportJWK(publicKey)), kid } };
+}
+const [first, second, foreign] = await Promise.all([newKey('first'), newKey('second'), newKey('foreign')]);
+
+const usualGrants = [
+  { claims: { groups: 'platform' }, roles: ['admin'] },
+  { claims: { groups: 'shop' }, roles: ['read'], series: ['{namespace="shop"}'] },
+];
+
+async function open(t: TestContext, grants: readonly object[] = usualGrants, failure = '') {
+  const provider = { keys: [first.jwk], failure, fetchesCount: 0 };
+  const address = await serve(t, ({ url }, response) => {
+    if (url === '/keys') provider.fetchesCount++;
+    if (provider.failure === 'silence') return;
+    if (provider.failure === 'redirect') return void response.writeHead(302, { location: '/keys' }).end();
+    const named = provider.failure === 'another name' ? `${issuer}/` : issuer;
+    const keysUrl = provider.failure === 'plain keys' ? 'http://id.example/keys' : `${issuer}/keys`;
+    const body = JSON.stringify(url === '/keys' ? { keys: provider.keys } : { issuer: named, jwks_uri: keysUrl });
+    response.statusCode = provider.failure === 'outage' ? 502 : 200;
+    response.end({ page: '<html>', flood: body + ' '.repeat(mib) }[provider.failure] ?? body);
+  });
+  const issuer: string = `http://${address}`;
+  const [clock, log] = [new SimClock(startSeconds * secondMs), new TestLog()];
+  const configOf = (given: readonly object[]) => {
+    const tokens = [{ name: 'static', sha256: hashes.plain('a.static.token'), roles: ['admin'] }];
+    return parseWebConfig(
+      JSON.stringify({ timbala: { tokens, oidc: { issuer, audiences: ['timbala', 'grafana'], grants: given } } }),
+      'web.yml',
+      String,
+    );
+  };
+  const ports = {
+    clock,
+    log,
+    hashes,
+    random: new SystemRandom(),
+    client: new NodeHttpClient(),
+    workers: new InlineWorkers({} as ThreadPorts),
+  };
+  const gate = new Gate(configOf(grants), ports, []);
+  t.after(() => gate.close());
+  const claimsOf = (changed: object = {}) => ({
+    iss: issuer,
+    aud: 'timbala',
+    sub: 'carol',
+    exp: startSeconds + 86_400,
+    groups: ['shop'],
+    ...changed,
+  });
+  const sign = (
+    changed?: object,
+    key = first,
+    header: Partial<JWTHeaderParameters> = { kid: key.kid },
+  ): Promise<string> =>
+    new SignJWT(claimsOf(changed)).setProtectedHeader({ alg: 'ES256', ...header }).sign(key.privateKey);
+  /** The permissions, or the status and the error. */
+  const outcomeOf = async (
+    token: string,
+    needed: Role = 'read',
+    more: Record<string, string> = {},
+  ): Promise<string> => {
+    const headers: Record<string, string> = { authorization: `Bearer ${token}`, ...more };
+    const { who, refusal } = await gate.admit(
+      { header: (name: string) => headers[name] } as HttpRequest,
+      needed,
+      'login',
+    );
+    if (refusal) return `${refusal.status} ${JSON.parse(refusal.body as string).error}`;
+    return [who?.name, who?.roles, who?.tenants, ...(who?.permitted ?? []).map((each) => `{${matchersOf(each)}}`)]
+      .filter(Boolean)
+      .join(' ');
+  };
+  const reload = (given: readonly object[]): void => gate.configure(configOf(given));
+  return { provider, clock, log, claimsOf, sign, outcomeOf, reload };
+}
+
+const carol = 'oidc:carol read {namespace="shop"}';
+
+test('every way in which a token must fail gives 401, and names the check', async (t) => {
+  const { sign, claimsOf, outcomeOf, clock, log } = await open(t);
+  const [header, , signature] = (await sign()).split('.');
+  const publicBytes = new TextEncoder().encode(JSON.stringify(first.jwk));
+  const failures: readonly (readonly [string | Promise<string>, RegExp])[] = [
+    [sign({ iss: 'https://other.example' }), /issuer \(iss\) is "https:\/\/other\.example"/],
+    [sign({ iss: `${claimsOf().iss}/` }), /issuer/],
+    [sign({ iss: undefined }), /issuer \(iss\) is missing/],
+    [sign({ aud: ['account'] }), /audience \(aud\) is \["account"\]; expected one of timbala, grafana/],
+    [sign({ aud: undefined }), /audience \(aud\) is missing/],
+    [sign({ exp: startSeconds - 61 }), /has expired \(exp\) 61 s ago, by this node's time/],
+    [sign({ exp: undefined }), /claim exp is missing/],
+    [sign({ exp: 'never' }), /claim exp is invalid/],
+    [sign({ nbf: startSeconds + 61 }), /is valid \(nbf\) only in 61 s/],
+    [sign({ sub: undefined }), /subject/],
+    [sign({ sub: 7 }), /subject/],
+    [sign({ sub: 'a'.repeat(256) }), /subject/],
+    [new UnsecuredJWT(claimsOf()).encode(), /algorithm \(alg\) is "none"/],
+    [
+      new SignJWT(claimsOf()).setProtectedHeader({ alg: 'HS256', kid: first.kid }).sign(publicBytes),
+      /algorithm \(alg\) is "HS256"/,
+    ],
+    [`${Buffer.from('{"alg":"XY1"}').toString('base64url')}.${(await sign()).split('.')[1]}.${signature}`, /algorithm/],
+    [`${header}.${(await sign({ groups: 'platform' })).split('.')[1]}.${signature}`, /signature is invalid/],
+    [sign({}, foreign, { kid: first.kid }), /signature is invalid/],
+    [sign({ events: { 'http://schemas.openid.net/event/backchannel-logout': {} } }), /logout token/],
+    [sign({}, first, { kid: first.kid, typ: 'logout+jwt' }), /logout token/],
+    [sign({ padding: 'a'.repeat(25_000) }), /more than 32 KiB/],
+    ['a.b.c', /not a JWT/],
+    ['opaque', /the token is wrong/],
+  ];
+  assert.equal(await outcomeOf(await sign()), carol);
+  for (const [token, expected] of failures)
+    assert.match(await outcomeOf(await token), new RegExp(`^401 .*${expected.source}`));
+  for (const token of [sign({}, foreign), sign({}, foreign, {}), sign({}, foreign, { jwk: foreign.jwk })]) {
+    await clock.advance(10 * secondMs);
+    assert.match(await outcomeOf(await token), /^401 .*not made with any key of the provider/);
+  }
+  for (const accepted of [{ aud: ['other', 'grafana'] }, { exp: startSeconds - 29 }, { nbf: startSeconds + 89 }])
+    assert.equal(await outcomeOf(await sign(accepted)), carol);
+  assert.deepEqual(log.lines, []);
+});
+
+test('the first matching grant decides, and later ones of its kind add series', async (t) => {
+  const grants = [
+    { claims: { groups: 'a' }, roles: ['read'], tenants: ['x'], series: ['{team="a"}'] },
+    { claims: { groups: 'b' }, roles: ['admin'], tenants: ['y'] },
+    { claims: { groups: 'c' }, roles: ['read'], tenants: ['x'], series: ['{team="c"}', '{job="node"}'] },
+    { claims: { groups: 'd' }, roles: ['read'], tenants: ['x'] },
+    { claims: { groups: 'e' }, roles: ['read'] },
+    { claims: { realm: { roles: 'f' }, level: 3, staff: true }, roles: ['write'] },
+    { claims: { email: 'carol@example.com' }, roles: ['backup', 'read'] },
+  ];
+  const { sign, outcomeOf } = await open(t, grants);
+  const cases: readonly (readonly [object, string | RegExp, Role?])[] = [
+    [{ groups: 'a' }, 'read x {team="a"}'],
+    [{ groups: ['b', 'a', 'e'] }, 'read x {team="a"}'],
+    [{ groups: ['c', 'a'] }, 'read x {job="node"} {team=~"a|c"}'],
+    [{ groups: ['a', 'd'] }, 'read x'],
+    [{ groups: ['b', 'd'] }, 'admin y'],
+    [{ realm: { roles: ['f'] }, level: 3, staff: true }, 'write', 'write'],
+    [{ email: 'carol@example.com', email_verified: true }, 'backup,read'],
+    [
+      { realm: { roles: ['f'] }, level: 3 },
+      /^403 GRANT_MISSING: .*groups=\["shop"\], realm\.roles=\["f"\], level=3, no claim staff/,
+    ],
+    [{ email: 'carol@example.com', email_verified: 'false' }, /^403 GRANT_MISSING: .*without email_verified/],
+    [{ groups: ['ab', ['a'], { a: 'a' }] }, /^403 GRANT_MISSING/],
+    [
+      { groups: 'e' },
+      /^403 ROLE_MISSING: "oidc:carol" may not write here; ask an operator for the role write$/,
+      'write',
+    ],
+  ];
+  for (const [claims, expected, needed] of cases) {
+    const outcome = await outcomeOf(await sign(claims), needed);
+    if (typeof expected === 'string') assert.equal(outcome, `oidc:carol ${expected}`);
+    else assert.match(outcome, expected);
+  }
+});
+
+test('too many grants or selectors give 403 with the reason', async (t) => {
+  const groups = Array.from({ length: 101 }, (_, index) => `g${index}`);
+  const ofEach = (selectorOf: (group: string) => string) =>
+    groups.map((group) => ({ claims: { groups: group }, roles: ['read'], series: [selectorOf(group)] }));
+  const { sign, outcomeOf, reload } = await open(
+    t,
+    ofEach((group) => `{team="${group}"}`),
+  );
+  assert.match(await outcomeOf(await sign({ groups: groups.slice(1) })), /^oidc:carol read \{team=~"g1\|g10\|[^ ]+$/);
+  assert.match(await outcomeOf(await sign({ groups })), /^403 GRANTS_TOO_MANY: 101 grants/);
+  reload(ofEach((group) => `{${group}="yes"}`));
+  assert.match(await outcomeOf(await sign({ groups: groups.slice(0, 32) })), /^oidc:carol/);
+  assert.match(
+    await outcomeOf(await sign({ groups: groups.slice(0, 33) })),
+    /^403 SELECTORS_TOO_MANY: .* 33 selectors/,
+  );
+});
+
+test("Grafana's X-ID-Token alone decides", async (t) => {
+  const { sign, outcomeOf } = await open(t);
+  assert.equal(await outcomeOf('a.static.token'), 'static admin');
+  for (const beside of ['a.static.token', 'opaque']) {
+    assert.equal(await outcomeOf(beside, 'read', { 'x-id-token': await sign({ aud: 'grafana' }) }), carol);
+    for (const wrong of ['', 'a.static.token', await sign({ exp: 1 })])
+      assert.match(await outcomeOf(beside, 'read', { 'x-id-token': wrong }), /^401/);
+  }
+});
+
+test('a cached token ends at its expiry, at a reload, and with its key', async (t) => {
+  const { sign, outcomeOf, reload, provider, clock } = await open(t);
+  const [short, long] = [await sign({ exp: startSeconds + 10 }), await sign()];
+  for (const token of [short, long]) assert.equal(await outcomeOf(token), carol);
+  await clock.advance(71 * secondMs);
+  assert.match(await outcomeOf(short), /has expired/);
+  reload(usualGrants.slice(0, 1));
+  assert.match(await outcomeOf(long), /^403/);
+  reload(usualGrants);
+  const underWay = outcomeOf(long);
+  await new Promise((resolve) => process.nextTick(resolve));
+  reload(usualGrants.slice(0, 1));
+  assert.match(await underWay, /^403/);
+  reload(usualGrants);
+  assert.equal(await outcomeOf(long), carol);
+  assert.equal(provider.fetchesCount, 1);
+  provider.keys = [second.jwk];
+  assert.equal(await outcomeOf(await sign({}, second)), carol);
+  assert.match(await outcomeOf(long), /^503/);
+});
+
+test('an unknown key causes a fetch at most every ten seconds, and gets 503 in between', async (t) => {
+  const { sign, outcomeOf, provider, clock } = await open(t);
+  assert.equal(await outcomeOf(await sign()), carol);
+  const rotated = await sign({}, second, {});
+  assert.match(await outcomeOf(rotated), /^401/);
+  provider.keys = [first.jwk, second.jwk];
+  assert.match(await outcomeOf(rotated), /^503 PROVIDER_UNAVAILABLE/);
+  assert.equal(provider.fetchesCount, 2);
+  await clock.advance(10 * secondMs);
+  assert.deepEqual(await Promise.all([outcomeOf(rotated), outcomeOf(rotated), outcomeOf(await sign({}, first, {}))]), [
+    carol,
+    carol,
+    carol,
+  ]);
+  assert.equal(provider.fetchesCount, 3);
+});
+
+test('the keys are fetched every five minutes, and the last good ones outlast an outage', async (t) => {
+  const { sign, outcomeOf, provider, clock, log } = await open(t);
+  assert.equal(await outcomeOf(await sign()), carol);
+  const unknown = await sign({}, second);
+  provider.failure = 'outage';
+  for (let timeMs = 0; timeMs < hourMs; timeMs += 5 * minuteMs) {
+    await clock.advance(5 * minuteMs);
+    assert.match(await outcomeOf(unknown), /^503/);
+    assert.equal(await outcomeOf(await sign({ jti: timeMs })), carol);
+  }
+  assert.deepEqual(
+    log.lines.map(({ event }) => event),
+    ['oidc-keys-not-read'],
+  );
+  Object.assign(provider, { failure: '', keys: [second.jwk] });
+  await clock.advance(5 * minuteMs);
+  while (log.infos.length < 2) await new Promise((resolve) => setTimeout(resolve, 5));
+  assert.match(await outcomeOf(await sign()), /^401/);
+});
+
+for (const [failure, reason] of Object.entries({
+  outage: /HTTP status 502/,
+  silence: /within five seconds/,
+  redirect: /redirects are not followed/,
+  page: /not JSON/,
+  flood: /more than 1 MiB/,
+  'another name': /must be exactly that/,
+  'plain keys': /jwks_uri/,
+})) {
+  test(`with a provider that fails from the start (${failure}), its tokens get 503, and others do not wait`, async (t) => {
+    const { sign, outcomeOf, clock, log } = await open(t, usualGrants, failure);
+    const waiting = outcomeOf(await sign());
+    assert.equal(await outcomeOf('a.static.token'), 'static admin');
+    if (failure === 'silence') await clock.advance(5 * secondMs);
+    assert.match(await waiting, /^503 PROVIDER_UNAVAILABLE/);
+    assert.match(String(log.lines[0]?.fields['reason']), reason);
+  });
+}
