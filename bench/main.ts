@@ -41,10 +41,11 @@ import { benchTakeover } from './takeover.ts';
 import { targetsTable } from './targets.ts';
 import { benchTenants, tenantServers } from './tenants.ts';
 import { benchWide } from './wide.ts';
+import { benchUsage } from './usage.ts';
 import { benchYears } from './years.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape|discovery|growth|long|years|storage|replay|all [options]
-       npm run bench -- cluster|wide|cluster-growth|fill|forward|import|backup|merges|rewrites|cores|tenants [options]
+       npm run bench -- cluster|wide|cluster-growth|fill|forward|import|backup|merges|rewrites|cores|tenants|usage [options]
        npm run bench -- access [--scenario='one node|eight members|tokens'] [options]
        npm run bench -- panels [--scenario=head|disk] [--only=timbala,victoriametrics,prometheus] [options]
        npm run bench -- day [--scenario=large] [options]
@@ -53,6 +54,14 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape
        npm run bench -- chores [--series=N] [--scenario=STEPS] [--node-option=OPTION]…
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
        npm run bench -- placement
+docs/benchmarks.md describes those that compare with other systems. The others show:
+  capacity                   what a node with millions of series costs to fill, restart and flush
+  growth, chores, merges, cores   that a unit of work costs no more on a larger node
+  memory                     that a small node keeps its limit and every sample in a flood of new series
+  placement                  how evenly the members share the partitions
+  rewrites                   the CPU time of flushes and merges
+  wide --scenario=W3         the reads and bytes of the rules of kube-prometheus on one, three and eight members
+options:
   --prometheus=PROGRAM       a Prometheus 3 (default: prometheus on PATH)
   --victoriametrics=PROGRAM  a single-node VictoriaMetrics (default: victoria-metrics on PATH)
   --mimir=PROGRAM            for ingest, query and storage, as is --thanos (default: by name on PATH)
@@ -120,6 +129,7 @@ const withTargets = ['ingest', 'query', 'busy', 'growth', 'storage', 'replay', '
 
 const ofOneVersion = new Set([
   'access',
+  'usage',
   'chores',
   'cluster-growth',
   'cores',
@@ -191,8 +201,12 @@ const ofClusters: Readonly<
     const load = { seriesCount: Number(flags.series), nodeOptions: flags['node-option'] };
     return { servers: choresColumns, rows: await benchChores(options, load, new RegExp(flags.scenario, 'i')) };
   },
-  access: async (options) => ({ servers: accessColumns, rows: await benchAccess(options, new RegExp(flags.scenario, 'i')) }),
+  access: async (options) => ({
+    servers: accessColumns,
+    rows: await benchAccess(options, new RegExp(flags.scenario, 'i')),
+  }),
   tenants: async (options) => ({ servers: tenantServers, rows: (await benchTenants(options)).rows() }),
+  usage: async (options) => ({ servers: ['timbala'], rows: await benchUsage(options) }),
   cores: async (options) => ({ servers: ['timbala'], rows: await benchCores(options) }),
   merges: async (options) => ({ servers: ['timbala'], rows: await benchMerges(options) }),
   rewrites: async (options) => ({ servers: versionNames, rows: await benchRewrites(options, versions) }),

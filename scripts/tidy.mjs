@@ -147,7 +147,7 @@ function* importProblems(file, module, text) {
   }
 }
 
-const featureFile = /^src\/server\/(scrape|rules|backups|bucket|limits|operator|forward)\/(.*)/;
+const featureFile = /^src\/server\/(scrape|rules|backups|bucket|limits|operator|forward|usage)\/(.*)/;
 const featureBlind = /^src\/server\/(?:status\/reporter\.ts|routes\.ts|config-files\/|cluster\/member\.ts)/;
 
 /** A feature joins the node through the two lists (src/server/feature.ts). Code that serves all features must know none of them. */

@@ -71,7 +71,11 @@ function valueOf(schema: z.core.$ZodType, keys: readonly FileKey[], define: Defi
 }
 
 function textOf(title: string, root: JsonSchema): string {
-  const head = { $schema: 'http://json-schema.org/draft-07/schema#', $comment: 'Made by `npm run schema`. Do not edit.', title };
+  const head = {
+    $schema: 'http://json-schema.org/draft-07/schema#',
+    $comment: 'Made by `npm run schema`. Do not edit.',
+    title,
+  };
   return `${JSON.stringify({ ...head, ...root, type: 'object' }, undefined, 2)}\n`;
 }
 

@@ -21,7 +21,8 @@ export function makeDeb(contents, architecture, { version, scratch, output, isTr
   // systemd would prefer a `timbala` in /usr/local/bin.
   const unit = source('deploy/timbala.service').replace('ExecStart=timbala', 'ExecStart=/usr/bin/timbala');
   put('usr/lib/systemd/system/timbala.service', unit);
-  for (const name of ['timbala.schema.json', 'timbala-web.schema.json']) put(`usr/share/timbala/${name}`, source(`deploy/${name}`));
+  for (const name of ['timbala.schema.json', 'timbala-web.schema.json'])
+    put(`usr/share/timbala/${name}`, source(`deploy/${name}`));
   put('usr/share/doc/timbala/copyright', readFileSync(join(contents, 'licences.txt')));
   put('usr/share/doc/timbala/changelog.gz', gzipSync(source('CHANGELOG.md')));
   // It may get the keys of a bucket.

@@ -1,5 +1,5 @@
-// The answers of /api/v1/status/node, …/storage and …/cluster (docs/status-api.md). The web interface imports this file, so it has no
-// imports.
+// The answers of /api/v1/status/node, …/storage, …/cluster, …/limits and …/usage (docs/status-api.md). The web interface imports this
+// file, so it has no imports.
 
 export interface Problem {
   readonly level: 'error' | 'warning';
@@ -328,4 +328,46 @@ export interface ShownEvent {
   readonly advisesRemoval?: boolean | undefined;
   readonly progress?: number | undefined;
   readonly leftMs?: number | undefined;
+}
+
+export interface UsageCosts {
+  readonly tenant: string;
+  readonly activeCount: number;
+  /** Of one copy. Undefined if the page has no `window`. */
+  readonly bytesPerDay: number | undefined;
+}
+
+export interface MetricUsage extends UsageCosts {
+  readonly metric: string;
+  /** The start of the day, in UTC. Undefined if the record has no read. */
+  readonly lastReadMs: number | undefined;
+  /** The observed days in which nothing has named it. Undefined unless it counts as unread. */
+  readonly unreadDaysCount: number | undefined;
+}
+
+export interface TenantUsage extends UsageCosts {
+  readonly observedDaysCount: number;
+  readonly unreadCount: number;
+  readonly unreadBytesPerDay: number | undefined;
+}
+
+/** A selector without a metric name, or one that matches most metrics. It marks nothing as read. */
+export interface BroadRead {
+  readonly tenant: string;
+  /** Both are empty if the reader had other tenants too, and the asking user may not see all. */
+  readonly selector: string;
+  readonly user: string;
+  readonly lastReadMs: number;
+}
+
+/** `data` of /api/v1/status/usage. */
+export interface UsagePage {
+  /** The time whose bytes were counted. */
+  readonly window: { readonly startMs: number; readonly endMs: number } | undefined;
+  /** Why the record of reads is incomplete. Nothing counts as unread then. */
+  readonly lack: string | undefined;
+  readonly areTenantsOn: boolean;
+  readonly tenants: readonly TenantUsage[];
+  readonly metrics: readonly MetricUsage[];
+  readonly broadReads: readonly BroadRead[];
 }

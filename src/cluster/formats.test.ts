@@ -30,6 +30,7 @@ const allFormats = {
   gaps: 1,
   bitmaps: 1,
   compressed: 1,
+  usage: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

@@ -28,7 +28,7 @@ export type Formats = ReadonlyMap<string, number>;
  * `changes`: marks that are told as their difference to those that the asking node knows; `agreement`: digests of selected samples.
  * `room`: the question for a member's room, before another one leaves.
  * `gaps`: the request to stop listing gaps of forwarding; `bitmaps`: reads that name their partitions by a hash.
- * `compressed`: reads that ask for compressed frames.
+ * `compressed`: reads that ask for compressed frames; `usage`: the record of which metrics were read.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -54,6 +54,7 @@ const additions: readonly (readonly string[])[] = [
   ['room'],
   ['gaps'],
   ['bitmaps', 'compressed'],
+  ['usage'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

@@ -2,7 +2,16 @@
 // with reserved labels. The view keeps those of the reader's tenants, and among them the permitted ones (tenants/). It then unites the
 // kinds of each server's series (kinds/), and last the servers (pairs/). In the other order, a stale marker of one server would end the
 // histograms of the other.
-import { commonMatchers, defaultTenants, kindOf, type Labels, ofTenants, type Permitted, type Tenants } from '../model/index.ts';
+import {
+  commonMatchers,
+  defaultTenants,
+  kindOf,
+  type Labels,
+  type Matcher,
+  ofTenants,
+  type Permitted,
+  type Tenants,
+} from '../model/index.ts';
 import { FragmentCoordinator } from './fragments/coordinator.ts';
 import { type ExemplarRequest, findExemplars, type FoundExemplars } from './kinds/find-exemplars.ts';
 import {
@@ -29,6 +38,8 @@ export interface ViewScope {
   readonly tenants?: Tenants;
   /** Undefined: the reader is not restricted. */
   readonly permitted?: Permitted | undefined;
+  /** Gets each selector that the reader asks with, whether it finds anything or not. `ofEachServer` and estimates are no such reads. */
+  readonly onRead?: ((matchers: readonly Matcher[], of: 'samples' | 'labels') => void) | undefined;
 }
 
 /** The series of each server on their own: what is counted, placed and deleted. */
@@ -46,7 +57,7 @@ export interface SeriesView extends Queryable {
 /** `known` should outlive the view. */
 export function seriesView(
   stored: StoredSeries,
-  { replicaLabels, tenants = defaultTenants, permitted }: ViewScope,
+  { replicaLabels, tenants = defaultTenants, permitted, onRead }: ViewScope,
   known = new KnownSelectors(),
 ): SeriesView {
   const own = permittedSeries(seriesOfTenants(stored, tenants), permitted);
@@ -71,25 +82,36 @@ export function seriesView(
   const ask: Queryable['fragments'] = ofOwners && ((request, ...rest) => ofOwners(ofStored(request), ...rest));
   const noteFallback: Queryable['noteFallback'] = (fallback) => stored.noteFallback?.(fallback);
   const coordinator =
-    ask && new FragmentCoordinator({ ask, select, noteFallback, replicaLabels, tenants, permitted, censuses: known.censuses });
+    ask &&
+    new FragmentCoordinator({ ask, select, noteFallback, replicaLabels, tenants, permitted, censuses: known.censuses });
+  const noted = <Request extends Pick<SelectRequest, 'matchers'>>(request: Request): Request => {
+    onRead?.(request.matchers, 'samples');
+    return request;
+  };
+  const notedAll = <Request extends Pick<LabelRequest, 'selectors'>>(request: Request): Request => {
+    for (const matchers of request.selectors) onRead?.(matchers, 'labels');
+    return request;
+  };
+  const fragments: Queryable['fragments'] =
+    coordinator && ((request, ...rest) => coordinator.fragments(noted(request), ...rest));
   return {
     ofEachServer,
-    select: (requests, control) => selectRolledUp(united, requests, control),
+    select: (requests, control) => selectRolledUp(united, requests.map(noted), control),
     estimate: async (requests, control) => stored.estimate?.(requests.map(ofStored), control),
     expectStretches: () => stored.expectStretches?.(),
-    series: (request, control) => united.series(request, control),
-    labelNames: (request, control) => united.labelNames(request, control),
-    labelValues: (name, request, control) => united.labelValues(name, request, control),
+    series: (request, control) => united.series(notedAll(request), control),
+    labelNames: (request, control) => united.labelNames(notedAll(request), control),
+    labelValues: (name, request, control) => united.labelValues(name, notedAll(request), control),
     exemplars: (request, control) =>
       findExemplars(
         { select: own.select.bind(own), series: own.series.bind(own), onLack },
-        request,
+        notedAll(request),
         control,
         replicaLabels,
       ),
     warnings: () => stored.warnings?.() ?? [],
     noteFallback,
     ...(stored.readNotes && { readNotes: stored.readNotes.bind(stored) }),
-    ...(coordinator && { fragments: coordinator.fragments.bind(coordinator) }),
+    ...(fragments && { fragments }),
   };
 }

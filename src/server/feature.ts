@@ -1,4 +1,5 @@
-// How a feature joins the node: by a FileSection, which sections.ts lists, and a NodeFeature, which services.ts lists under the same name.
+// How a feature joins the node: by a NodeFeature, which services.ts lists, and, if it has settings, by a FileSection of the same name in
+// sections.ts.
 // No member is optional, so the compiler finds what a new feature has forgotten. Other folders import only a feature's index.ts and
 // section.ts. These are two files, because a node without a configuration file loads no schema.
 import type * as z from 'zod';

@@ -23,7 +23,9 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
       ...v1('series series/nodes labels label/:name/values cardinality admin/tsdb/delete_series/preview'),
       ...v1('search/label_names search/label_values search/metric_names'),
       ...v1('rules alerts alertmanagers documents'),
-      ...v1('status/config status/problems status/limits status/active_queries status/top_queries status/trace/:id'),
+      ...v1(
+        'status/config status/problems status/limits status/usage status/active_queries status/top_queries status/trace/:id',
+      ),
       '/federate',
     ],
     one: ofMimir('', '/:namespace', '/:namespace/:group'),

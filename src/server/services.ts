@@ -47,6 +47,7 @@ import { WriteReport } from './write/write-report.ts';
 import { SelfScrape } from './write/self-scrape.ts';
 import { NodeReporter } from './status/reporter.ts';
 import { TenantSwitch } from './tenants/switch.ts';
+import { UsageService } from './usage/index.ts';
 
 export interface NodePorts extends HttpFrontPorts, ConfigurationPorts {
   readonly network: Network;
@@ -70,7 +71,8 @@ export interface NodeProgress {
 /** Longer than any retention, and exact when subtracted from a timestamp. */
 const foreverMs = 1_000 * yearMs;
 
-type Features = { readonly [Name in keyof FileSettings]: NodeFeature<FileSettings[Name]> };
+type Settings = FileSettings & { readonly usage: undefined };
+type Features = { readonly [Name in keyof Settings]: NodeFeature<Settings[Name]> };
 
 export class NodeServices {
   readonly config: NodeConfig;
@@ -98,6 +100,7 @@ export class NodeServices {
   readonly limits: LimitsService;
   readonly tenantSwitch: TenantSwitch;
   readonly #members = new Members();
+  readonly #usage: UsageService;
   readonly #progress: NodeProgress;
   readonly #storageStart: StorageStart;
   #member: ClusterMember | undefined;
@@ -169,6 +172,7 @@ export class NodeServices {
       ingester,
       compactor,
       ruleReports: () => this.rules.gatherReports(),
+      noteRead: (read) => this.#usage.note(read),
       clusterReads: config.cluster && {
         open: (asked, deadlineMs) => this.joinedMember().openRead(asked, deadlineMs),
         newPin: () => this.joinedMember().newPin(),
@@ -260,6 +264,19 @@ export class NodeServices {
       isReady: () => this.isReady,
       member: config.cluster && (() => this.joinedMember().backups),
     });
+    this.#usage = new UsageService({
+      ...ports,
+      members,
+      isMember: config.cluster !== undefined,
+      facts: async (tenants) => ({
+        activeCounts: await ingester.call('seriesByMetric', tenants),
+        areTenantsOn: tenantSwitch.isOn,
+        ownNames: (await this.reporter.collect()).map(({ name }) => name),
+        ownedShare: config.cluster ? (this.joinedMember().reader?.ownedShare ?? 0) : 1,
+      }),
+      report: (order) => this.queries.usageReport(order),
+      storedNames: (tenants) => this.queries.metricNames(tenants),
+    });
     this.features = {
       bucket: this.bucket,
       backup: this.backups,
@@ -267,6 +284,7 @@ export class NodeServices {
       forward: forwarding,
       scraping: this.scraping,
       rules: this.rules,
+      usage: this.#usage,
       operator: new OperatorService({
         ...ofWriters,
         documents: this.documents,
@@ -394,7 +412,7 @@ export class NodeServices {
     this.ports.log.info('series-deleted', { id, startMs, endMs });
   }
 
-  async #apply(settings: Partial<FileSettings>): Promise<void> {
+  async #apply(settings: Partial<Settings>): Promise<void> {
     const apply = <Name extends keyof Features>(name: Name) => this.features[name].apply(settings[name]);
     for (const name of Object.keys(this.features) as (keyof Features)[]) await apply(name);
   }
@@ -413,6 +431,7 @@ export class NodeServices {
   async close(): Promise<void> {
     await this.queue.room.idle();
     await Promise.all([this.otlp.close(), this.queries.close(), this.backups.close()]);
+    await this.#usage.close();
     await this.#member?.close();
     this.bucket.close();
     await this.storage.close();

@@ -44,6 +44,18 @@ export class Members {
     );
   }
 
+  /** Asks nobody. `others` begin after this node in the order of names; `older` are those of them that do not read `format`. */
+  roster(format: string): Readonly<Record<'others' | 'older', readonly NodeName[]>> | undefined {
+    if (!this.#context) return undefined;
+    const { state, toldFormats } = this.#context;
+    const { later = [], earlier = [] } = Object.groupBy(state.otherMembers, ({ name }) =>
+      name > state.name ? 'later' : 'earlier',
+    );
+    const others = [...later, ...earlier];
+    const older = others.filter((member) => !formatsOf(member, state.name, toldFormats).has(format));
+    return { others: others.map(({ name }) => name), older: older.map(({ name }) => name) };
+  }
+
   /** Never rejects. The members are in the order of their names. */
   async gather<Request, Reply>(
     question: MemberQuestion<Request, Reply>,

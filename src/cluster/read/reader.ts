@@ -166,6 +166,11 @@ export class ClusterReader {
     return ownedFraction < 1 && this.isReadByAll('agreement') ? ownedFraction : undefined;
   }
 
+  /** The share of all partitions that this node owns. */
+  get ownedShare(): number {
+    return this.#planner.ownedFraction;
+  }
+
   /** Retries are counted here. Query workers tell of the shortcuts that were declined, because many fail there. */
   countFallback(reason: FallbackReason): void {
     this.fallbacksCounts[reason] = (this.fallbacksCounts[reason] ?? 0) + 1;

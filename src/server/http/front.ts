@@ -42,7 +42,12 @@ export class HttpFront {
     if (webConfigFile === undefined) return new HttpFront(config, ports, facts, undefined);
     // Loaded only if it is used: most nodes run without a log-in.
     const { WebAccess: Access } = await import('../access/index.ts');
-    return new HttpFront(config, ports, facts, await Access.open(webConfigFile, config, ports, await ports.gossipKeys()));
+    return new HttpFront(
+      config,
+      ports,
+      facts,
+      await Access.open(webConfigFile, config, ports, await ports.gossipKeys()),
+    );
   }
 
   private constructor(

@@ -69,7 +69,12 @@ export const parameterDescriptions: Readonly<Record<string, ParameterDescription
   ),
   'search[]': repeated('http', 'what to search for; one of them has to match'),
   skip_head: parameter('boolean', 'false', 'leaves out what is only in memory'),
-  sort: parameter('string', 'series', 'sort order: series or growth'),
+  sort: parameter('string', 'series', 'sort order: series, or else growth for cardinality and disk for usage'),
+  unread_days: parameter(
+    'integer',
+    '30',
+    'lists only metrics that nothing has read in so many observed days; at least 30',
+  ),
   sort_by: parameter('string', 'alpha', 'order of the results: alpha or score'),
   sort_dir: parameter('string', 'asc', 'asc or dsc'),
   spanId: parameter('string', '00f067aa0ba902b7', 'one request of the trace, as the list of top queries names it'),

@@ -213,7 +213,7 @@ export class OperatorService implements NodeFeature<Confinement | undefined> {
       (name) => JSON.stringify(name),
     );
     const query = `count(count without (${names.join()}) (up{${matchers.join()}}) > 1)`;
-    const [result] = await queries.evaluate([{ text: query, timeMs: clock.nowMs() }]);
+    const [result] = await queries.evaluate([{ text: query, timeMs: clock.nowMs(), isHousekeeping: true }]);
     return result !== undefined && !('error' in result) && unpackSamples(result).length > 0;
   }
 }

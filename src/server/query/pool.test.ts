@@ -105,6 +105,7 @@ function newPool(
   const pool = new QueryPool({
     globals: { subqueryStepMs: 60_000, federatedLabels: () => assert.fail('nothing federates') },
     clusterReads,
+    noteRead: () => {},
     ruleReports: async () => ({ reports: [], warnings: [] }),
     workers,
     log,

@@ -3,7 +3,15 @@
 // Each worker has its own heap, compiled code and caches. So a further one starts only if a query would wait noticeably, and ends after
 // five minutes in which none would have. The oldest stays.
 // A further worker that is idle can be lent to a read of another member, and gets no queries meanwhile.
-import { type ApiCall, ApiError, errorAnswer, readParameterTexts, tenantsOf, toApiError } from '../../api/index.ts';
+import {
+  type ApiCall,
+  ApiError,
+  errorAnswer,
+  readParameterTexts,
+  tenantsOf,
+  toApiError,
+  type UsagePage,
+} from '../../api/index.ts';
 import {
   assert,
   errorMessage,
@@ -17,14 +25,13 @@ import {
   type Transferred,
 } from '../../base/index.ts';
 import { type ClusterReads, type ReaderMethods, ReadService } from '../../distributed/index.ts';
-import { defaultTenant, tenantsText } from '../../model/index.ts';
+import { defaultTenant, type Tenants, tenantsText } from '../../model/index.ts';
 import {
   type Clock,
   type HttpAnswer,
   type HttpRequest,
   type Log,
   waitAtMost,
-  type WorkerHandle,
   type Workers,
 } from '../../ports/index.ts';
 import { chooseEncoding } from './answer-encoder.ts';
@@ -47,36 +54,10 @@ import { quickMsMax, SlowRules } from './slow-rules.ts';
 import { transferSteps } from './steps-message.ts';
 import type { StorageStart } from '../role.ts';
 import type { NodeGlobals } from '../global-settings.ts';
+import type { ReportOrder } from '../usage/index.ts';
+import type { QueryWorker } from './query-worker.ts';
 import type { TypedQuery, TypedResult } from './typed-query.ts';
 import { WatchedQueries, type WatchedQuery } from './watched-queries.ts';
-
-interface QueryWorker {
-  readonly id: number;
-  readonly handle: WorkerHandle;
-  readonly peer: RpcPeer<QueryHandlers>;
-  /** Serves reads of other members. Undefined on a single node. */
-  readonly replicaPeer: RpcPeer<ReaderMethods> | undefined;
-  isLent: boolean;
-  /** Cancels this worker's reads from the cluster. */
-  readonly endReads: () => void;
-  /** True when the worker serves calls. */
-  isOpen: boolean;
-  readonly spawnedMs: number;
-  /** If set, no other queries go there. */
-  readonly forRules: RulePace | undefined;
-  /** Calls that the worker is evaluating. */
-  activeCount: number;
-  /** The calls of rules among them. */
-  readonly rulesCounts: Record<RulePace, number>;
-  /** Answers that clients are still reading. */
-  answersCount: number;
-  /** Since when it has had calls without a pause, by the monotonic clock. */
-  busySinceMs: number;
-  /** Each is called when that ends. */
-  readonly onPause: (() => void)[];
-  /** The reason why the worker ended. */
-  death: unknown;
-}
 
 export interface QueryPoolOptions {
   readonly workers: Workers;
@@ -87,6 +68,7 @@ export interface QueryPoolOptions {
   readonly ingester: RpcPeer<IngesterHandlers>;
   readonly compactor: RpcPeer<CompactorHandlers>;
   readonly ruleReports: QueryListener['ruleReports'];
+  readonly noteRead: QueryListener['noteRead'];
   /** Reads from the whole cluster. Undefined on a single node. */
   readonly clusterReads?: ClusterReads | undefined;
 }
@@ -177,6 +159,7 @@ export class QueryPool {
       evaluateSteps: (call: StepsCall) => this.#evaluateSteps(worker, call),
       metadataOf: (asked: Parameters<QueryListener['metadataOf']>[0]) => ingester.call('metadataOf', asked),
       ruleReports: this.#options.ruleReports,
+      noteRead: this.#options.noteRead,
     } satisfies Record<keyof QueryListener, unknown>;
     const peer = new RpcPeer<QueryHandlers>(handle.channel, listener);
     const endReads = (mainEnd && this.#reads?.serve(mainEnd)) ?? ((): void => undefined);
@@ -276,7 +259,7 @@ export class QueryPool {
   }
 
   async #answer(query: WatchedQuery, whenCancelled: Promise<void>): Promise<HttpAnswer> {
-    const { id, endpoint, request, parameterTexts, receivedMs, arrivedMs, progress } = query;
+    const { id, endpoint, request, user, parameterTexts, receivedMs, arrivedMs, progress } = query;
     const { globals } = this.#options;
     const federatedLabels = endpoint === 'federate' ? (await globals.federatedLabels()).pairs : undefined;
     const waiting = request.span?.begin('wait');
@@ -286,6 +269,7 @@ export class QueryPool {
     const call = {
       id,
       endpoint,
+      user,
       tenants,
       permitted: request.permitted,
       parameterTexts,
@@ -382,6 +366,28 @@ export class QueryPool {
       return await this.#occupy(worker, logged, '', worker.peer.call('evaluate', call));
     } finally {
       worker.rulesCounts[pace]--;
+    }
+  }
+
+  usageReport(order: ReportOrder): Promise<UsagePage> {
+    return this.#onOldest(order.tenants, ({ peer }) => peer.call('usageReport', order));
+  }
+
+  metricNames(tenants: Tenants): Promise<string[]> {
+    return this.#onOldest(tenants, ({ peer }, id) => peer.call('metricNames', { id, tenants }));
+  }
+
+  /** Takes the place of a query. The oldest worker stays, and with it what it has worked out. */
+  async #onOldest<Answer>(
+    tenants: Tenants,
+    ask: (worker: QueryWorker, id: number) => Promise<Answer>,
+  ): Promise<Answer> {
+    const leave = await this.#gate.enter(new Promise(() => {}), tenantsText(tenants));
+    try {
+      const [id, worker] = [this.#nextCallId++, this.#forClients[0] ?? this.#leastBusy()];
+      return await this.#occupy(worker, { id, endpoint: 'cardinality', parameterTexts: [] }, '', ask(worker, id));
+    } finally {
+      leave();
     }
   }
 

@@ -1,10 +1,11 @@
 // The messages between the main thread and a query worker. The worker answers a call with the first chunk, once the
 // query can no longer fail. The main thread pulls further chunks one by one, so that it holds only one or two chunks
 // for a slow client.
-import { type GatheredReports, type QueryEndpoint } from '../../api/index.ts';
+import type { GatheredReports, QueryEndpoint, UsagePage } from '../../api/index.ts';
 import type { Permitted, Tenants } from '../../model/index.ts';
 import type { EvaluatedSteps, TimeRange } from '../../promql/index.ts';
 import type { MetadataPage } from '../../storage/index.ts';
+import type { NotedRead, ReportOrder } from '../usage/index.ts';
 import type { ContentEncoding } from './answer-encoder.ts';
 import type { TypedQuery, TypedResult } from './typed-query.ts';
 
@@ -17,6 +18,8 @@ export type Allowance = 'share' | 'all' | 'turn';
 export interface QueryCall {
   readonly id: number;
   readonly endpoint: QueryEndpoint;
+  /** Empty without a log-in. */
+  readonly user: string;
   readonly tenants: Tenants;
   /** Undefined: the user is not restricted. */
   readonly permitted?: Permitted | undefined;
@@ -108,6 +111,9 @@ export type QueryHandlers = {
   readonly help: (call: HelpCall) => Promise<number>;
   /** Answers at least the first query; `slow` ends the list. Throws RULES_UNAVAILABLE, and READ_INCOMPLETE in a minority. */
   readonly evaluate: (call: TypedCall) => Promise<(TypedResult | 'slow')[]>;
+  readonly usageReport: (order: ReportOrder) => Promise<UsagePage>;
+  /** Of all times, and of the whole cluster. Throws READ_INCOMPLETE if some may be missing. */
+  readonly metricNames: (call: Pick<QueryCall, 'id' | 'tenants'>) => Promise<string[]>;
 };
 
 /** Calls that the main thread serves for a query worker. */
@@ -122,6 +128,7 @@ export type QueryListener = {
     readonly tenants: Tenants;
   }) => Promise<MetadataPage['entries']>;
   readonly ruleReports: () => Promise<GatheredReports>;
+  readonly noteRead: (read: NotedRead) => void;
 };
 
 /** Notices to each worker that uses the memory of queries. */

@@ -115,7 +115,13 @@ export function queryRoutes(queries: QueryPool): NodeRoute[] {
   const top = statusHandler(async (request) => queries.watched.top(overseenBy(request)));
   return [
     ...answeredByWorkers.map(([request, endpoint, text, parameters, details]) =>
-      route('read', request, text, handlerOf(endpoint), { isFollowed: true, tenancy: 'own', servesRestricted: servingRestricted.has(endpoint), parameters, ...details }),
+      route('read', request, text, handlerOf(endpoint), {
+        isFollowed: true,
+        tenancy: 'own',
+        servesRestricted: servingRestricted.has(endpoint),
+        parameters,
+        ...details,
+      }),
     ),
     route('read', 'GET /api/v1/status/active_queries', 'Running and waiting queries', active, { tenancy: 'own' }),
     route('read', 'GET /api/v1/status/top_queries', 'The slowest queries of the last hour', top, { tenancy: 'own' }),

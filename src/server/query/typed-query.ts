@@ -8,6 +8,8 @@ import { labelsBytes, tooLarge } from '../../rules/size/index.ts';
 export interface TypedQuery extends Omit<RuleQuery, 'admit'> {
   /** If it is given, `text` is a selector, and the result has one series for each metric that may match it since this time. */
   readonly metricsFromMs?: number;
+  /** True if the node asks for its own sake, so that the usage report does not count it as a read. */
+  readonly isHousekeeping?: boolean;
   /** True if the same text is likely to come again. */
   readonly isRepeated?: boolean;
   /** The stored labels of a series, as pairs. If this is the only query of its call, it reads one copy of that series. */

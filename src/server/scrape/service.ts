@@ -108,7 +108,8 @@ export class ScrapeService implements NodeFeature<ScrapingSettings> {
     this.#options = options;
     const listener: ScrapeListener = {
       append: ({ tenant, body, upsCount }) => this.#append(tenant, body, upsCount),
-      query: async ({ tenant, query }) => present((await queries.evaluate([query], tenant))[0], 'a result'),
+      query: async ({ tenant, query }) =>
+        present((await queries.evaluate([{ ...query, isHousekeeping: true }], tenant))[0], 'a result'),
       forward: (made) => forwarding.take(made),
       view: (knownHash) => {
         const view = shares()?.view(knownHash) ?? {

@@ -14,6 +14,7 @@ import type {
   ReplayReport,
   RequestedDelete,
   RuleMetricNames,
+  ByMetric,
   SeriesReport,
   SeriesShare,
   SeriesTotals,
@@ -57,6 +58,7 @@ export type IngesterHandlers = {
   readonly setLimitsSource: (source: SettingSource) => void;
   readonly setLimits: (argument: { readonly limits: Limits | undefined; readonly ruleNames: RuleMetricNames }) => void;
   readonly seriesReport: (tenants: Tenants) => SeriesReport;
+  readonly seriesByMetric: (tenants: Tenants) => ByMetric;
   readonly seriesTotals: (argument: undefined) => SeriesTotals;
   /** This and the next two serve other members; see LocalActiveSeries. */
   readonly areSeriesActive: (keys: Float64Array) => Uint8Array;

@@ -99,6 +99,7 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     },
     setLimitsSource: (source) => void (activeSeries.remedies.source = source),
     seriesReport: (tenants) => activeSeries.report(tenants),
+    seriesByMetric: (tenants) => activeSeries.countsByMetric(tenants),
     seriesTotals: () => activeSeries.totals(),
     areSeriesActive: (keys) => activeSeries.areActive(keys),
     seriesShare: (share) => activeSeries.encode(share),

@@ -16,7 +16,8 @@ import type { NodeRoute, RouteTenancy } from '../route.ts';
 export const tenantHeader = 'x-scope-orgid';
 
 /** What a handler knows of the user of a request. */
-export type Caller = Required<Pick<HttpRequest, 'user' | 'tenants' | 'isOperator' | 'isBound'>> & Pick<HttpRequest, 'permitted'>;
+export type Caller = Required<Pick<HttpRequest, 'user' | 'tenants' | 'isOperator' | 'isBound'>> &
+  Pick<HttpRequest, 'permitted'>;
 
 /** Without a log-in, everybody may do everything. */
 const anybody: Caller = { user: '', tenants: defaultTenants, isOperator: true, isBound: false };

@@ -23,7 +23,7 @@ import { HeadNames } from './head-names.ts';
 import { roundMs, SeriesCounts } from './series-counts.ts';
 import { LimitRemedies } from './limit-remedies.ts';
 import { SeriesName } from './series-name.ts';
-import { reportOf, type SeriesReport, type SeriesTotals, totalsOf } from './series-report.ts';
+import { countsByMetric, reportOf, type SeriesReport, type SeriesTotals, totalsOf } from './series-report.ts';
 import { SeriesRules } from './series-rules.ts';
 import { ageMax, keyBytes, seriesKeyOf } from './active-table.ts';
 
@@ -299,6 +299,10 @@ export class ActiveSeries {
 
   report(tenants: Tenants): SeriesReport {
     return reportOf(this.#context, tenants);
+  }
+
+  countsByMetric(tenants: Tenants): ReturnType<typeof countsByMetric> {
+    return countsByMetric(this.#context, tenants);
   }
 
   totals(): SeriesTotals {

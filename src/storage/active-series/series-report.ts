@@ -78,6 +78,17 @@ export function reportOf({ counts, rules, examples }: AdmissionContext, visible:
   return { isComplete: counts.isComplete, tenants, metrics };
 }
 
+/** The active series of each metric, by its tenant and its name. */
+export function countsByMetric({ counts }: AdmissionContext, visible: Tenants): Map<string, Map<string, number>> {
+  const tenants = counts.tenants.values().filter(({ name }) => hasTenant(visible, name));
+  return new Map(
+    tenants.map(({ name, metrics }) => [
+      name,
+      new Map(metrics.values().map((each) => [each.name, counts.activeCountOf(each)])),
+    ]),
+  );
+}
+
 /** `highest` is in descending order. Sorting all metrics would hold up writes. */
 function keepIfHigh(highest: MetricCount[], metric: MetricCount, by: 'ownCount' | 'pressure'): void {
   if (metric[by] <= (highest[reportedMetricsCount - 1]?.[by] ?? 0)) return;

@@ -273,6 +273,15 @@ export class BlockTree<L extends Leaf> implements Holder {
     }
   }
 
+  /** The first key and the stored size of each leaf, in order. Reads no leaf. */
+  *extents(fences = this.#root): Generator<{ readonly key: Uint8Array; readonly bytesCount: number }> {
+    for (const [i, key] of fences.keys.entries()) {
+      const pointer = pointerAt(fences, i);
+      if (fences.level > 0) yield* this.extents(this.#readFences(pointer));
+      else yield { key, bytesCount: pointer.bytesCount };
+    }
+  }
+
   /** Follows the fences from the root to a leaf, as `choose` decides on each level. */
   #descend(
     choose: (fences: Fences) => number,

@@ -20,6 +20,8 @@ function keyOf(position: number, timestampMs: number): Uint8Array {
   return key;
 }
 
+export const positionOfKey = (key: Uint8Array): number => new DataView(key.buffer, key.byteOffset).getUint32(0);
+
 export class HistogramWriter {
   readonly #tree: BlockTreeWriter;
   /** The series in the present leaf: position, then runs. */

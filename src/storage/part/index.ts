@@ -24,6 +24,7 @@ export {
   readWholeMeta,
   writeMeta,
 } from './meta.ts';
+export { bytesByMetric, type MetricOfTenant, type PartMetrics, metricsOfPart } from './metric-bytes.ts';
 export {
   asMismatch,
   Attempts,

@@ -24,12 +24,12 @@ import type { EncodedSeries } from './encoded-series.ts';
 import { decodeDigestsLeaf, type DigestsLeaf, findDigests, partitionOf, readDigests } from './digests.ts';
 import { checkSamples, type Flaws } from './part-check.ts';
 import { decodePartitionsLeaf, findPositions, type PartitionsLeaf } from './partitions.ts';
-import { decodeHistogramsLeaf, findHistograms, type HistogramsLeaf } from './histograms.ts';
+import { decodeHistogramsLeaf, findHistograms, type HistogramsLeaf, positionOfKey } from './histograms.ts';
 import { type CountedTree, decodeEntriesLeaf, RollupReader } from './rollup-reader.ts';
 import { type Footer, type LaterTreeName, partFile, readFooter, readMeta, type TreeName } from './meta.ts';
 import { isMovedKind, MovedPages, writeKept } from './moved-pages.ts';
 import { lowerBound } from './slots.ts';
-import { decodeTilesLeaf, TileReader } from './tile-reader.ts';
+import { decodeTilesLeaf, type FrameSpan, TileReader } from './tile-reader.ts';
 import { decodeColumnsLeaf, TimelinesLeaf } from './timeline-leaves.ts';
 import { TimelineReader, type TimestampsKey } from './timeline-reader.ts';
 import type { Moved, PartitionDigest, PartMeta, TimeInterval } from './types.ts';
@@ -177,6 +177,11 @@ export class Part implements Holder, Disposable {
   holds(position: number, { startMs, endMs }: TimeInterval): boolean {
     this.#checkPosition(position);
     return this.#timelines.holds(this.#series.timelineId(position), startMs, endMs);
+  }
+
+  /** It is equal for series that have the same timestamps, which are stored once. */
+  timelineIdOf(position: number): number {
+    return this.#series.timelineId(position);
   }
 
   /** The number of a series' samples in the range. Does not decode values. */
@@ -538,9 +543,18 @@ export class Part implements Holder, Disposable {
 
   *#blocks(): Generator<{ readonly file: BlockFile; readonly kind: number; readonly pointer: BlockPointer }> {
     for (const tree of this.#trees) yield* tree.blocks();
-    for (const pointer of this.#tiles.frames(this.meta.seriesCount)) {
-      yield { file: this.#pages, kind: blockKind.frame, pointer };
-    }
+    for (const frames of this.framesByTile())
+      for (const pointer of frames) yield { file: this.#pages, kind: blockKind.frame, pointer };
+  }
+
+  framesByTile(): Iterable<readonly FrameSpan[]> {
+    return this.#tiles.frames(this.meta.seriesCount);
+  }
+
+  /** For each leaf of histograms or exemplars, its size and the position of its first series. */
+  *bodyLeaves(): Generator<{ readonly first: number; readonly bytesCount: number }> {
+    for (const { key, bytesCount } of this.#histograms?.tree.extents() ?? [])
+      yield { first: positionOfKey(key), bytesCount };
   }
 
   [Symbol.dispose](): void {

@@ -66,6 +66,10 @@ class Frame implements Cached {
     return this.#bytes.subarray(start, end);
   }
 
+  visitPages(visit: (ordinal: number, page: Uint8Array) => void): void {
+    for (const [i, ordinal] of this.#ordinals.entries()) visit(ordinal, this.page(i));
+  }
+
   /** The index of the nth page of a series. */
   indexOf(ordinal: number, nth: number): number {
     let low = 0;
@@ -122,6 +126,15 @@ export interface EncodedPage {
   readonly slot: number;
   /** Like `TileReader.decode`. */
   decode(samplesCount: number): void;
+}
+
+/** A frame, with the positions of the series that may have pages in it. */
+export interface FrameSpan extends BlockPointer {
+  readonly stripe: number;
+  readonly first: number;
+  readonly end: number;
+  /** Reads it past the cache. Throws PART_CORRUPT. */
+  visitPages(visit: (position: number, page: Uint8Array) => void): void;
 }
 
 export class TileReader {
@@ -249,15 +262,37 @@ export class TileReader {
     return frame;
   }
 
-  /** The pointers of all frames. */
-  *frames(seriesCount: number): Generator<BlockPointer> {
-    for (const leaf of this.#tiles.leaves(0, seriesCount)) {
-      for (const tile of leaf.tiles) {
-        for (let i = 0; i < tile.offsets.length; i++) {
-          yield { offset: present(tile.offsets[i], 'frame'), bytesCount: present(tile.bytesCounts[i], 'frame') };
-        }
+  /** The frames of each tile. */
+  *frames(seriesCount: number): Generator<FrameSpan[]> {
+    for (const { tiles, firstOrdinal, count } of this.#tiles.leaves(0, seriesCount)) {
+      for (const [i, tile] of tiles.entries()) {
+        const end = tiles[i + 1]?.firstPosition ?? firstOrdinal + count;
+        yield Array.from(tile.offsets.keys(), (index) => this.#spanOf(tile, index, end));
       }
     }
+  }
+
+  #spanOf(
+    { firstPosition, stripes, firstOrdinals, firstPages, offsets, bytesCounts }: Tile,
+    index: number,
+    tileEnd: number,
+  ): FrameSpan {
+    const [file, stripe] = [this.#file, present(stripes[index], 'frame')];
+    const pointer = { offset: present(offsets[index], 'frame'), bytesCount: present(bytesCounts[index], 'frame') };
+    // The first series of the next frame may have begun in this one.
+    const nextEnd = firstPosition + (firstOrdinals[index + 1] ?? 0) + Math.sign(firstPages[index + 1] ?? 0);
+    return {
+      ...pointer,
+      stripe,
+      first: firstPosition + present(firstOrdinals[index], 'frame'),
+      end: stripes[index + 1] === stripe ? nextEnd : tileEnd,
+      visitPages(visit) {
+        const payload = file.readBlock(blockKind.frame, pointer);
+        const frame = file.decoding(pointer.offset, () => new Frame(pointer.offset, payload));
+        frame.visitPages((ordinal, page) => visit(firstPosition + ordinal, page));
+        frame.free();
+      },
+    };
   }
 }
 

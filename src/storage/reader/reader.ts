@@ -8,9 +8,11 @@ import type { HorizonKind } from '../retention/horizons.ts';
 import { DamagedParts } from './damaged-parts.ts';
 import { OpenStore, type ReaderOptions } from './open-store.ts';
 import { ReadSession } from './session.ts';
+import { StoredMetrics } from './stored-metrics.ts';
 import { seriesCountOfPart, tsdbStatus } from './tsdb-status.ts';
 
 export class Reader extends OpenStore {
+  readonly metrics = new StoredMetrics(this);
   readonly #seriesCounts = new WeakMap<Part, number>();
 
   /** Resolves when the first catalog has arrived. */

@@ -22,5 +22,6 @@ export const stateFiles = {
   retentionOption: { name: 'retention-option', isInSnapshots: false, refusesNewer: false },
   unreadable: { name: 'unreadable', isInSnapshots: false, refusesNewer: false },
   activeSeries: { name: 'active-series', isInSnapshots: false, refusesNewer: false },
+  usage: { name: 'usage', isInSnapshots: false, refusesNewer: false },
   generatedConfig: { name: 'generated-config', isInSnapshots: false, refusesNewer: false },
 } as const satisfies Record<string, StateFileTerms>;

@@ -1,5 +1,5 @@
-// Which metrics and labels cost series, and what has grown since the day before. A click narrows down, as far as to what one might
-// want to delete.
+// Which metrics and labels cost series and disk, and what has grown since the day before. A click narrows down, as far as to what one
+// might want to delete.
 import { useState } from 'preact/hooks';
 import { useLocation, useSearch } from 'wouter-preact';
 import { useLoaded } from '../../base/loaded.ts';
@@ -13,6 +13,7 @@ import { type CardinalityState, readAddress, writeAddress } from './address.ts';
 import { type Cardinality, changeText, counted, rounded } from './cardinality.ts';
 import { DeleteDialog } from './delete-dialog.tsx';
 import { LabelTable, MetricTable, PairTable } from './tables.tsx';
+import { Usage } from './usage.tsx';
 
 const rangesS = [900, 3_600, 21_600, 86_400, 604_800, 2_592_000];
 const rowsMax = 50;
@@ -42,6 +43,7 @@ export default function CardinalityPage() {
     <>
       <h1>Cardinality</h1>
       {!isNarrowed && isUnrestricted() && <ActiveSeries />}
+      {!isNarrowed && isUnrestricted() && <Usage />}
       <div class="cardinality-head">
         <h2>Stored series</h2>
         <div class="range">
@@ -64,14 +66,16 @@ export default function CardinalityPage() {
               </option>
             ))}
           </select>
-          {isUnrestricted() && <button
-            type="button"
-            disabled={!isNarrowed}
-            title={isNarrowed ? undefined : 'Choose a metric or a value first'}
-            onClick={() => setIsDeleting(true)}
-          >
-            Delete …
-          </button>}
+          {isUnrestricted() && (
+            <button
+              type="button"
+              disabled={!isNarrowed}
+              title={isNarrowed ? undefined : 'Choose a metric or a value first'}
+              onClick={() => setIsDeleting(true)}
+            >
+              Delete …
+            </button>
+          )}
         </div>
       </div>
       <ul class="cardinality-filters" aria-label="Narrowed down to">
