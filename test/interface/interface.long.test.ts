@@ -79,7 +79,6 @@ test('a newcomer sees the metrics of the node, and how to send others', async (t
   if (!site) return;
   const { page } = site;
   await page.locator('.legend li', { hasText: 'up' }).first().waitFor();
-  await page.locator('.legend li', { hasText: 'timbala_head_series' }).waitFor();
   await page.getByRole('heading', { name: 'Store your metrics here' }).waitFor();
   await page.getByText(`url: ${node.url}/api/v1/write`).waitFor();
   const sizes = await page.evaluate(() =>
@@ -192,7 +191,7 @@ test('an error says what is wrong, and the page goes on', async (t) => {
     return (await answer.text()).includes('"up"');
   };
   if (browser) await until(isUpAtLastStep, 'a graph shows the metrics of the node');
-  const site = await open(t, '/query?g0.expr=rate(up)&g1.expr=up');
+  const site = await open(t, '/query?g0.expr=rate(up)&g1.expr=up&g1.overlay=1');
   if (!site) return;
   const { page } = site;
   await page.getByRole('alert').getByText('expected type range vector').waitFor();
@@ -221,7 +220,7 @@ test('all can be done without a mouse', async (t) => {
     }
     assert.fail(`Tab does not reach ${name}`);
   };
-  await tabTo('PromQL expression A');
+  await tabTo('PromQL expression');
   await keyboard.press('Control+A');
   await keyboard.type('vector(7)');
   await keyboard.press('Escape');

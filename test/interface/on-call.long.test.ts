@@ -205,7 +205,9 @@ async function readSettings(site: WatchedPage): Promise<void> {
 const layers = new URLSearchParams({
   'g0.expr': 'vector(4) unless vector(time()) % 3600 > 2400 < 2700',
   'g1.expr': '4 * sin(vector(time()) * pi() / 1800)',
+  'g1.overlay': '1',
   'g2.expr': 'vector(-4)',
+  'g2.overlay': '1',
   'g0.end_input': '2026-01-01 12:00:00',
 });
 

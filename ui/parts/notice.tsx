@@ -1,5 +1,7 @@
 // Says what went wrong, or what a result lacks, and what to do about it.
-import { type ComponentChildren, toChildArray } from 'preact';
+import { signal } from '@preact/signals';
+import { type ComponentChildren, type RefObject, toChildArray } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { ApiFailure } from '../base/node-api.ts';
 import { withManualLinks } from './manual-links.tsx';
 
@@ -55,8 +57,35 @@ interface Annotated {
   readonly infos: readonly string[];
 }
 
+/** A member that is down, or a damaged file, is about the whole page, though every answer tells of it. */
+const isOfPage = (warning: string): boolean => warning.includes('may be missing');
+
+/** Such warnings, by their places on the page. */
+const placed = signal<ReadonlyMap<Element, readonly string[]>>(new Map());
+
+/** Those of `warnings` that no earlier place shows. A dialog covers the page, so it shows all. */
+function useFirstWarnings(place: RefObject<Element>, warnings: readonly string[]): readonly string[] {
+  const own = warnings.filter(isOfPage);
+  useLayoutEffect(() => {
+    const element = place.current;
+    if (!element || own.length === 0 || element.closest('dialog')) return undefined;
+    placed.value = new Map(placed.peek()).set(element, own);
+    return () => {
+      placed.value = new Map([...placed.peek()].filter(([other]) => other !== element));
+    };
+  }, [own.join('\n')]);
+  const [all, element] = [placed.value, place.current];
+  if (!element || !all.has(element)) return warnings;
+  const earlier = [...all].filter(
+    ([other]) => other.compareDocumentPosition(element) & Node.DOCUMENT_POSITION_FOLLOWING,
+  );
+  return warnings.filter((warning) => !earlier.some(([, texts]) => texts.includes(warning)));
+}
+
 /** Warnings and infos of an answer; a partial result comes first and says that it is one. */
-export function Annotations({ warnings, infos }: Annotated) {
+export function Annotations({ warnings: given, infos }: Annotated) {
+  const place = useRef<HTMLElement>(null);
+  const warnings = useFirstWarnings(place, given);
   const groups = [
     ['warning', 'Partial result', warnings.filter(isPartial)],
     ['warning', 'Warning', warnings.filter((warning) => !isPartial(warning))],
@@ -64,6 +93,7 @@ export function Annotations({ warnings, infos }: Annotated) {
   ] as const;
   return (
     <>
+      <span ref={place} hidden />
       {groups.map(
         ([kind, title, texts]) =>
           texts.length > 0 && (

@@ -1,9 +1,9 @@
-// What the page shows, as parameters of its address. They are those of Prometheus, so that its links work here, and ours there:
-// g0.expr, g1.expr and so on; what holds for all expressions stands with the first.
+// What the page shows, as parameters of its address. They are those of Prometheus, so that its links work here, and ours there: g0, g1 and
+// so on are panels, each with its own settings. With `overlay`, which Prometheus ignores, an expression joins the panel before it.
 import { formatDuration, formatTime, parseDuration, parseTime } from '../../base/time.ts';
 
+/** One panel. */
 export interface QueryState {
-  /** None: the page shows an example. */
   readonly expressions: readonly string[];
   readonly view: string;
   readonly rangeS: number;
@@ -12,41 +12,64 @@ export interface QueryState {
   /** Undefined: chosen by the range. */
   readonly stepS: number | undefined;
   readonly isStacked?: boolean;
+  readonly showsExemplars?: boolean;
 }
 
 export const rangeDefaultS = 3_600;
+export const emptyPanel: QueryState = {
+  expressions: [],
+  view: 'graph',
+  rangeS: rangeDefaultS,
+  endMs: undefined,
+  stepS: undefined,
+};
 
 /** Prometheus 2 counts its tabs. */
 const oldViews: Readonly<Record<string, string>> = { '0': 'graph', '1': 'table' };
 
-export function readAddress(search: string): QueryState {
-  const parameters = new URLSearchParams(search);
-  const first = (name: string): string => parameters.get(`g0.${name}`) ?? '';
-  const expressions: string[] = [];
-  for (let index = 0; parameters.has(`g${index}.expr`); index++)
-    expressions.push(parameters.get(`g${index}.expr`) ?? '');
-  const isFixedStep = first('res_type') !== '' && first('res_type') !== 'auto';
-  const view = first('tab');
+function panelOf(get: (name: string) => string): QueryState {
+  const isFixedStep = get('res_type') !== '' && get('res_type') !== 'auto';
+  const view = oldViews[get('tab')] ?? (get('tab') || 'graph');
   return {
-    expressions: expressions.filter((text) => text.trim() !== ''),
-    view: oldViews[view] ?? (view || 'graph'),
-    rangeS: parseDuration(first('range_input')) ?? rangeDefaultS,
-    endMs: parseTime(first('end_input') || first('moment_input'), 'utc'),
-    stepS: parseDuration(isFixedStep ? first('res_step') : first('step_input')),
-    ...((first('display_mode') === 'stacked' || first('stacked') === '1') && { isStacked: true }),
+    expressions: [],
+    view: view === 'graph' && get('display_mode') === 'heatmap' ? 'heatmap' : view,
+    rangeS: parseDuration(get('range_input')) ?? rangeDefaultS,
+    endMs: parseTime(get('end_input') || get('moment_input'), 'utc'),
+    stepS: parseDuration(isFixedStep ? get('res_step') : get('step_input')),
+    ...((get('display_mode') === 'stacked' || get('stacked') === '1') && { isStacked: true }),
+    ...(get('show_exemplars') === '1' && { showsExemplars: true }),
   };
 }
 
+/** At least one panel. */
+export function readAddress(search: string): QueryState[] {
+  const parameters = new URLSearchParams(search);
+  const panels: QueryState[] = [];
+  for (let index = 0; index === 0 || parameters.has(`g${index}.expr`); index++) {
+    const get = (name: string): string => parameters.get(`g${index}.${name}`) ?? '';
+    const panel = (get('overlay') === '1' && panels.pop()) || panelOf(get);
+    panels.push({ ...panel, expressions: [...panel.expressions, get('expr')].filter((text) => text.trim() !== '') });
+  }
+  return panels;
+}
+
 /** The part of the address behind `?`. */
-export function writeAddress({ expressions, view, rangeS, endMs, stepS, isStacked }: QueryState): string {
+export function writeAddress(...panels: readonly QueryState[]): string {
   const parameters = new URLSearchParams();
-  for (const [index, expression] of expressions.entries()) {
-    parameters.set(`g${index}.expr`, expression);
-    parameters.set(`g${index}.tab`, view);
-    parameters.set(`g${index}.range_input`, formatDuration(rangeS));
-    if (endMs !== undefined) parameters.set(`g${index}.end_input`, formatTime(endMs, 'utc'));
-    if (stepS !== undefined) parameters.set(`g${index}.step_input`, String(stepS));
-    if (isStacked) parameters.set(`g${index}.display_mode`, 'stacked');
+  let count = 0;
+  for (const { expressions, view, rangeS, endMs, stepS, isStacked, showsExemplars } of panels) {
+    for (const [index, expression] of (expressions.length > 0 ? expressions : ['']).entries()) {
+      const prefix = `g${count++}.`;
+      const set = (name: string, value: string): void => parameters.set(prefix + name, value);
+      set('expr', expression);
+      set('tab', view);
+      set('range_input', formatDuration(rangeS));
+      if (endMs !== undefined) set('end_input', formatTime(endMs, 'utc'));
+      if (stepS !== undefined) set('step_input', String(stepS));
+      if (isStacked) set('display_mode', 'stacked');
+      if (showsExemplars) set('show_exemplars', '1');
+      if (index > 0) set('overlay', '1');
+    }
   }
   return parameters.toString();
 }

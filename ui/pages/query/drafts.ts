@@ -15,9 +15,9 @@ const nextId = (drafts: readonly Draft[]): number => Math.max(0, ...drafts.map((
 
 export const withDraft = (drafts: readonly Draft[], text: string): Draft[] => [...drafts, { id: nextId(drafts), text }];
 
-/** All texts anew. */
+/** There is always an editor, if only an empty one. */
 export const replacedDrafts = (drafts: readonly Draft[], texts: readonly string[]): Draft[] =>
-  texts.map((text, index) => ({ id: nextId(drafts) + index, text }));
+  (texts.length > 0 ? texts : ['']).map((text, index) => ({ id: nextId(drafts) + index, text }));
 
 /** The drafts follow the address where that changes by a link or the Back button, and not by running them. */
 export function useDrafts(expressions: readonly string[]): readonly [Draft[], (drafts: Draft[]) => void] {

@@ -1,5 +1,6 @@
 // The editors, one below the other, and what can be done with all of them.
-import { useRef } from 'preact/hooks';
+import type { ComponentChildren } from 'preact';
+import { useId, useRef } from 'preact/hooks';
 import { ask } from '../../base/node-api.ts';
 import { ExpressionEditor } from '../../parts/editor/editor.tsx';
 import { badgeOf } from '../../parts/results/runs.ts';
@@ -9,9 +10,11 @@ interface ExpressionsProps {
   readonly drafts: readonly Draft[];
   readonly onChange: (drafts: Draft[]) => void;
   readonly onRun: () => void;
+  /** Further buttons. */
+  readonly children: ComponentChildren;
 }
 
-export function Expressions({ drafts, onChange, onRun }: ExpressionsProps) {
+export function Expressions({ drafts, onChange, onRun, children }: ExpressionsProps) {
   const format = async (): Promise<void> => {
     const formatted = drafts.map(async ({ text }) => {
       try {
@@ -61,6 +64,7 @@ export function Expressions({ drafts, onChange, onRun }: ExpressionsProps) {
         <button type="button" onClick={() => onChange(withDraft(drafts, ''))}>
           Add expression
         </button>
+        {children}
         <button type="button" class="quiet" onClick={() => void format()}>
           Format
         </button>
@@ -72,13 +76,14 @@ export function Expressions({ drafts, onChange, onRun }: ExpressionsProps) {
 
 function RecentMenu({ onChoose }: { readonly onChoose: (text: string) => void }) {
   const menu = useRef<HTMLDivElement>(null);
+  const id = useId();
   if (recent.value.length === 0) return null;
   return (
     <>
-      <button type="button" class="quiet" popovertarget="recent-expressions">
+      <button type="button" class="quiet" popovertarget={id}>
         Recent
       </button>
-      <div ref={menu} id="recent-expressions" popover="auto" class="menu recent">
+      <div ref={menu} id={id} popover="auto" class="menu recent">
         {recent.value.map((text) => (
           <button
             key={text}

@@ -4,7 +4,7 @@ import { NothingFound } from './nothing-found.tsx';
 import type { ViewProps } from './view-props.ts';
 
 export function GraphView({ state, isExample, ...others }: ViewProps) {
-  const { expressions, rangeS, endMs, stepS, isStacked = false } = state;
+  const { expressions, rangeS, endMs, stepS, isStacked = false, showsExemplars = false } = state;
   return (
     <QueryGraph
       expressions={expressions}
@@ -12,6 +12,7 @@ export function GraphView({ state, isExample, ...others }: ViewProps) {
       endMs={endMs}
       stepS={stepS}
       isStacked={isStacked}
+      showsExemplars={showsExemplars}
       startsWithData={isExample}
       empty={<NothingFound expressions={expressions} />}
       {...others}

@@ -1,11 +1,11 @@
 // Stands where a query has no result, and looks for the reason: most often a name is misspelt.
-import { useLocation } from 'wouter-preact';
+import { useContext } from 'preact/hooks';
 import { useLoaded } from '../../base/loaded.ts';
 import { metricNames } from '../../base/metric-names.ts';
 import { zone } from '../../base/settings.ts';
 import { zonedTime } from '../../base/time.ts';
 import { metricsOf } from '../../parts/editor/selectors.ts';
-import { readAddress, writeAddress } from './address.ts';
+import { PanelChange } from './view-props.ts';
 
 const meantMax = 3;
 /** A metric may have begun since the editor asked for the names. */
@@ -18,26 +18,25 @@ interface Unknown {
 }
 
 interface NothingFoundProps {
+  /** All of the panel. */
   readonly expressions: readonly string[];
   /** The time that was asked for; undefined for a range. */
   readonly instantMs?: number | undefined;
 }
 
 export function NothingFound({ expressions, instantMs }: NothingFoundProps) {
-  const [, navigate] = useLocation();
+  const change = useContext(PanelChange);
   const { value: unknown } = useLoaded(expressions.join('\n'), async (): Promise<Unknown[]> => {
     const names = await metricNames(namesAgeMsMax);
     const written = [...new Set(expressions.flatMap(metricsOf))].filter((name) => !names.names.includes(name));
     return written.map((name) => ({ name, meant: names.meantBy(name, meantMax) }));
   });
   const replace = (name: string, meant: string): void => {
-    const address = readAddress(location.search);
     // A name of a metric has no character that means something else here. It may be a part of others.
     const whole = new RegExp(String.raw`(?<![\w:])${name}(?![\w:])`, 'g');
-    const corrected = address.expressions.map((text) => text.replace(whole, () => meant));
-    navigate(`/query?${writeAddress({ ...address, expressions: corrected })}`);
+    change({ expressions: expressions.map((text) => text.replace(whole, () => meant)) });
   };
-  const showGraph = (): void => navigate(`/query?${writeAddress({ ...readAddress(location.search), view: 'graph' })}`);
+  const showGraph = (): void => change({ view: 'graph' });
   return (
     <>
       <strong>No series match.</strong>

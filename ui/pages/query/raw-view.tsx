@@ -154,7 +154,7 @@ function Samples({ selector, state, runsCount, refreshMs }: ViewProps & { readon
       loaded={loaded}
       summary={({ frame }) => countOf(frame.rows.length, 'sample')}
       detail={() => `of ${formatDuration(rangeS)}, in ${zoneName(zone.value, state.endMs ?? nodeNowMs())}`}
-      empty={<NothingFound expressions={[selector]} />}
+      empty={<NothingFound expressions={state.expressions} />}
       samplesOf={({ frame: { rows, common } }) => rows.map((row) => ({ ...row, labels: { ...common, ...row.labels } }))}
     >
       {({ frame: { rows, common, isOne } }) => (

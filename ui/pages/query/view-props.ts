@@ -1,5 +1,9 @@
 // What each view of the results is given.
+import { createContext } from 'preact';
 import type { QueryState } from './address.ts';
+
+/** Changes the panel that a view is in. */
+export const PanelChange = createContext<(part: Partial<QueryState>) => void>(() => undefined);
 
 export interface ViewProps {
   readonly state: QueryState;

@@ -9,7 +9,7 @@ import { withManualLinks } from '../../parts/manual-links.tsx';
 import { Notice } from '../../parts/notice.tsx';
 import { QueryGraph } from '../../parts/results/query-graph.tsx';
 import { SeriesName } from '../../parts/series-name.tsx';
-import { rangeDefaultS, readAddress, writeAddress } from '../query/address.ts';
+import { emptyPanel, rangeDefaultS, writeAddress } from '../query/address.ts';
 import { AlertTable } from './alert-table.tsx';
 import { LastWeek } from './last-week.tsx';
 
@@ -47,7 +47,7 @@ export function RuleDetails({ rule, group }: RuleProps) {
       )}
       <p>
         <Link
-          href={`/query?${writeAddress({ ...readAddress(''), expressions: [rule.query], rangeS })}`}
+          href={`/query?${writeAddress({ ...emptyPanel, expressions: [rule.query], rangeS })}`}
           title="Open on the Query page"
         >
           <code>{visible(rule.query)}</code>

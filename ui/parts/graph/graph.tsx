@@ -3,9 +3,11 @@ import { type ReadonlySignal, useComputed, useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type uPlot from 'uplot';
 import { shortNumber, type Unit } from '../../base/numbers.ts';
+import { selectorOf } from '../../base/series.ts';
 import { isDark, zone } from '../../base/settings.ts';
 import { formatTime } from '../../base/time.ts';
 import { SeriesName } from '../series-name.tsx';
+import type { Exemplar } from './exemplars.ts';
 import { type GraphLine, Legend, Swatch } from './legend.tsx';
 import { fitPlot, makePlot, plotData, type Pointed } from './plot.ts';
 import { stack } from './stack.ts';
@@ -16,6 +18,7 @@ export interface GraphProps {
   readonly lines: readonly GraphLine[];
   readonly unit?: Unit;
   readonly isStacked: boolean;
+  readonly exemplars: readonly Exemplar[];
   readonly onZoom: (fromS: number, toS: number) => void;
 }
 
@@ -26,7 +29,7 @@ function drawnOf(lines: readonly GraphLine[], isStacked: boolean, hidden: Readon
   return { layers, lines: layers?.map((layer) => layer.map((slice) => slice?.edge ?? null)) ?? values };
 }
 
-export function Graph({ label, timesS, lines, unit = '', isStacked, onZoom }: GraphProps) {
+export function Graph({ label, timesS, lines, unit = '', isStacked, exemplars, onZoom }: GraphProps) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>();
   const zoom = useRef(onZoom);
@@ -39,6 +42,9 @@ export function Graph({ label, timesS, lines, unit = '', isStacked, onZoom }: Gr
   const data = useMemo(() => ({ timesS, ...drawnOf(lines, isStacked, hidden) }), [timesS, lines, isStacked, hidden]);
   const layers = useRef(data.layers);
   layers.current = data.layers;
+  const marks = useRef(exemplars);
+  marks.current = exemplars;
+  const [chosen, setChosen] = useState<Exemplar>();
 
   useEffect(() => {
     if (!place.current) return undefined;
@@ -49,6 +55,7 @@ export function Graph({ label, timesS, lines, unit = '', isStacked, onZoom }: Gr
       zone: zone.value,
       unit,
       layers: () => layers.current,
+      exemplars: () => marks.current,
       onZoom: (fromS, toS) => zoom.current(fromS, toS),
       onPoint: (point) => {
         pointed.value = point;
@@ -62,7 +69,7 @@ export function Graph({ label, timesS, lines, unit = '', isStacked, onZoom }: Gr
       made.destroy();
     };
   }, [identity, isDark.value, zone.value, unit, isStacked]);
-  useEffect(() => plot.current?.setData(plotData(data)), [data]);
+  useEffect(() => plot.current?.setData(plotData(data)), [data, exemplars]);
   useEffect(() => {
     for (const [index, { key }] of lines.entries()) {
       const show = !hidden.has(key);
@@ -80,9 +87,16 @@ export function Graph({ label, timesS, lines, unit = '', isStacked, onZoom }: Gr
           aria-label={`${label}. Use the arrow keys to move along the samples. The legend shows their values.`}
           tabIndex={0}
           onKeyDown={(event) => moveCursor(event, plot.current)}
+          onClickCapture={() => setChosen(pointed.peek()?.exemplar)}
         />
         <Tip timesS={timesS} lines={lines} unit={unit} pointed={pointed} />
       </div>
+      {/* Unlike the tip, it stays, so that the ID of a trace can be copied. */}
+      {chosen && exemplars.length > 0 && (
+        <p class="graph-exemplar" role="status">
+          <ExemplarText exemplar={chosen} unit={unit} />
+        </p>
+      )}
       <Legend timesS={timesS} lines={lines} unit={unit} pointed={pointedIndex} hidden={hidden} onHide={setHidden} />
     </figure>
   );
@@ -97,18 +111,46 @@ interface TipProps {
 
 /** Beside the pointer: which line is next to it, and its value. */
 function Tip({ timesS, lines, unit, pointed }: TipProps) {
-  const { index = 0, line, leftPx = 0, topPx = 0 } = pointed.value ?? {};
+  const { index = 0, line, exemplar, leftPx = 0, topPx = 0 } = pointed.value ?? {};
   const pointedLine = line === undefined ? undefined : lines[line];
   const value = pointedLine?.values[index];
+  const place = {
+    class: index > timesS.length / 2 ? 'graph-tip graph-tip-left' : 'graph-tip',
+    style: { left: `${leftPx}px`, top: `${topPx}px` },
+  };
+  if (exemplar)
+    return (
+      <div {...place}>
+        <ExemplarText exemplar={exemplar} unit={unit} />
+      </div>
+    );
   if (line === undefined || !pointedLine || typeof value !== 'number') return null;
-  const isRight = index > timesS.length / 2;
   return (
-    <div class={isRight ? 'graph-tip graph-tip-left' : 'graph-tip'} style={{ left: `${leftPx}px`, top: `${topPx}px` }}>
+    <div {...place}>
       <Swatch index={line} /> <strong>{shortNumber(value, unit, 6)}</strong>{' '}
       <span class="quiet-text">{formatTime((timesS[index] ?? 0) * 1000, zone.value)}</span>
       <br />
       <SeriesName labels={pointedLine.labels} fallback={pointedLine.name} isInControl />
     </div>
+  );
+}
+
+function ExemplarText({
+  exemplar: { series, labels, timeS, value },
+  unit,
+}: {
+  readonly exemplar: Exemplar;
+  readonly unit: Unit;
+}) {
+  return (
+    <>
+      ◆ <strong>{shortNumber(value, unit, 6)}</strong>{' '}
+      <span class="quiet-text">{formatTime(timeS * 1000, zone.value, true)}</span>
+      <br />
+      <bdi class="series-name">{selectorOf(labels)}</bdi>
+      <br />
+      <SeriesName labels={series} isInControl />
+    </>
   );
 }
 

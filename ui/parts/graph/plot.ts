@@ -3,6 +3,7 @@ import uPlot from 'uplot';
 import { shortNumber, type Unit } from '../../base/numbers.ts';
 import type { TimeZone } from '../../base/time.ts';
 import { strokeOf } from './colours.ts';
+import { drawExemplars, type Exemplar, exemplarNear } from './exemplars.ts';
 import { areasOf, covers, type Layer } from './stack.ts';
 import { styleColour } from './style-colour.ts';
 
@@ -18,6 +19,7 @@ export interface PlotOptions {
   readonly unit: Unit;
   /** Of the current data; undefined unless the graph is stacked. */
   layers(): readonly Layer[] | undefined;
+  exemplars(): readonly Exemplar[];
   onZoom(fromS: number, toS: number): void;
   onPoint(pointed: Pointed | undefined): void;
 }
@@ -28,6 +30,7 @@ export interface Pointed {
   readonly index: number;
   /** The line next to it; undefined where there is none at that time. */
   readonly line: number | undefined;
+  readonly exemplar: Exemplar | undefined;
   /** In the plot, from its left and top. */
   readonly leftPx: number;
   readonly topPx: number;
@@ -73,8 +76,11 @@ function fillLayers(plot: uPlot, layers: readonly Layer[], isDark: boolean): voi
   ctx.restore();
 }
 
-function valueRange(min: number, max: number, isStacked: boolean): uPlot.Range.MinMax {
-  // Both are null if no line is shown. uPlot would draw zeros, such as `up == 0`, on an axis up to 100.
+function valueRange(linesMin: number | null, linesMax: number | null, options: PlotOptions): uPlot.Range.MinMax {
+  const [exemplars, isStacked] = [options.exemplars(), options.layers() !== undefined];
+  const min = exemplars.reduce((least, { value }) => Math.min(least, value), linesMin ?? exemplars[0]?.value ?? 0);
+  const max = exemplars.reduce((most, { value }) => Math.max(most, value), linesMax ?? min);
+  // uPlot would draw zeros, such as `up == 0`, on an axis up to 100.
   if (!min && !max) return [0, 1];
   // Layers can be compared only if the first one is whole.
   return uPlot.rangeNum(isStacked ? Math.min(min, 0) : min, isStacked ? Math.max(max, 0) : max, 0.1, true);
@@ -96,7 +102,7 @@ export function makePlot(options: PlotOptions): uPlot {
       width,
       height: heightPx(width),
       ...(zone === 'utc' ? { tzDate: (timeS: number) => uPlot.tzDate(new Date(timeS * 1000), 'Etc/UTC') } : {}),
-      scales: { y: { range: (_plot, min, max) => valueRange(min, max, options.layers() !== undefined) } },
+      scales: { y: { range: (_plot, min, max) => valueRange(min, max, options) } },
       legend: { show: false },
       series: [{}, ...series],
       axes: [
@@ -120,7 +126,11 @@ export function makePlot(options: PlotOptions): uPlot {
             options.onZoom(plot.posToVal(left, 'x'), plot.posToVal(left + selectedPx, 'x'));
           },
         ],
-        setCursor: [(plot) => options.onPoint(pointedIn(plot, options.layers()))],
+        setCursor: [(plot) => options.onPoint(pointedIn(plot, options.layers(), options.exemplars()))],
+        draw: [
+          (plot) =>
+            drawExemplars(plot, options.exemplars(), styleColour(place, '--text'), styleColour(place, '--page')),
+        ],
         drawAxes: [(plot) => fillLayers(plot, options.layers() ?? [], isDark)],
       },
     },
@@ -129,7 +139,11 @@ export function makePlot(options: PlotOptions): uPlot {
   );
 }
 
-function pointedIn(plot: uPlot, layers: readonly Layer[] | undefined): Pointed | undefined {
+function pointedIn(
+  plot: uPlot,
+  layers: readonly Layer[] | undefined,
+  exemplars: readonly Exemplar[],
+): Pointed | undefined {
   const { left = -1, top = 0, idx: index } = plot.cursor;
   if (left < 0 || typeof index !== 'number') return undefined;
   let line: number | undefined;
@@ -145,7 +159,13 @@ function pointedIn(plot: uPlot, layers: readonly Layer[] | undefined): Pointed |
     line = series - 1;
   }
   const { offsetLeft, offsetTop } = plot.over;
-  return { index, line, leftPx: offsetLeft + left, topPx: offsetTop + top };
+  return {
+    index,
+    line,
+    exemplar: exemplarNear(plot, exemplars, left, top),
+    leftPx: offsetLeft + left,
+    topPx: offsetTop + top,
+  };
 }
 
 export function plotData({ timesS, lines }: Pick<PlotOptions, 'timesS' | 'lines'>): uPlot.AlignedData {

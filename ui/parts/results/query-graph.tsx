@@ -5,19 +5,25 @@ import type { Unit } from '../../base/numbers.ts';
 import { parseValue, selectorOf, type Series } from '../../base/series.ts';
 import { timesOf, type TimeWindow } from '../../base/time-window.ts';
 import { formatDuration } from '../../base/time.ts';
+import type { Exemplar } from '../graph/exemplars.ts';
 import { Graph } from '../graph/graph.tsx';
 import type { GraphLine } from '../graph/legend.tsx';
-import { Notice } from '../notice.tsx';
+import { loadedComponent } from '../loaded-component.tsx';
+import { Annotations, FailureNotice, Notice } from '../notice.tsx';
+import { useExemplarRun } from './exemplar-run.ts';
 import { countOf, Result } from './result.tsx';
 import { type RangeAsked, useRangeRun } from './range-run.ts';
 import { type Run, samplesOf, seriesCount } from './runs.ts';
 
 /** Of one expression: beyond, lines can't be told apart, and drawing takes seconds. */
 const linesMax = 500;
+const noExemplars: readonly Exemplar[] = [];
+const ExemplarList = loadedComponent(() => import('./exemplar-list.tsx'));
 
 export interface QueryGraphProps extends RangeAsked {
   readonly unit?: Unit;
   readonly isStacked?: boolean;
+  readonly showsExemplars?: boolean;
   /** Leaves out the time before the first sample: of a node that has just begun. */
   readonly startsWithData?: boolean;
   /** Instead of a result without series. */
@@ -26,7 +32,14 @@ export interface QueryGraphProps extends RangeAsked {
 }
 
 export function QueryGraph(props: QueryGraphProps) {
-  const { unit = '', isStacked = false, startsWithData = false, empty, onZoom = () => undefined } = props;
+  const {
+    unit = '',
+    isStacked = false,
+    showsExemplars = false,
+    startsWithData = false,
+    empty,
+    onZoom = () => undefined,
+  } = props;
   const loaded = useRangeRun(props, linesMax);
   return (
     <Result
@@ -36,7 +49,16 @@ export function QueryGraph(props: QueryGraphProps) {
       empty={empty}
       samplesOf={samplesOf}
     >
-      {(run) => <Lines run={run} unit={unit} isStacked={isStacked} startsWithData={startsWithData} onZoom={onZoom} />}
+      {(run) => (
+        <Lines
+          run={run}
+          unit={unit}
+          isStacked={isStacked}
+          showsExemplars={showsExemplars}
+          startsWithData={startsWithData}
+          onZoom={onZoom}
+        />
+      )}
     </Result>
   );
 }
@@ -45,6 +67,7 @@ interface LinesProps {
   readonly run: Run<TimeWindow>;
   readonly unit: Unit;
   readonly isStacked: boolean;
+  readonly showsExemplars: boolean;
   readonly startsWithData: boolean;
   readonly onZoom: (fromS: number, toS: number) => void;
 }
@@ -52,7 +75,9 @@ interface LinesProps {
 /** With fewer, the axis of time would show fractions of a second. */
 const stepsShownMin = 15;
 
-function Lines({ run, unit, isStacked, startsWithData, onZoom }: LinesProps) {
+function Lines({ run, unit, isStacked, showsExemplars, startsWithData, onZoom }: LinesProps) {
+  const { value: found, error } = useExemplarRun(run, showsExemplars);
+  const exemplars = found?.exemplars ?? noExemplars;
   const { timesS, lines } = useMemo(() => {
     const all = { timesS: timesOf(run.frame), lines: linesOf(run) };
     if (!startsWithData) return all;
@@ -72,7 +97,18 @@ function Lines({ run, unit, isStacked, startsWithData, onZoom }: LinesProps) {
           To graph them, use histogram_quantile(0.99, …) or histogram_avg(…).
         </Notice>
       )}
-      <Graph label={label} timesS={timesS} lines={lines} unit={unit} isStacked={isStacked} onZoom={onZoom} />
+      <Graph
+        label={label}
+        timesS={timesS}
+        lines={lines}
+        unit={unit}
+        isStacked={isStacked}
+        exemplars={exemplars}
+        onZoom={onZoom}
+      />
+      {error && <FailureNotice failure={error} />}
+      {found && <Annotations warnings={found.warnings} infos={[]} />}
+      {found && <ExemplarList exemplars={exemplars} />}
     </>
   );
 }

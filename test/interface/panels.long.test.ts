@@ -1,0 +1,91 @@
+// The query page with several panels and with exemplars, as links from Prometheus open it.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { hourMs, minuteMs } from '../../src/base/index.ts';
+import { Scratch } from '../rules/support.ts';
+import { eventually } from '../scrape/support.ts';
+import { startTimbala } from '../support/servers.ts';
+import { textOf } from '../tenants/support.ts';
+import { write } from '../view/targets.ts';
+import { openBrowser, WatchedPage } from './watched-page.ts';
+
+const scratch = new Scratch();
+const markup = '<img src=x onerror=alert(1)>';
+
+test('each panel of a link has its own range and view, and a graph shows exemplars', async (t) => {
+  const browser = await openBrowser();
+  if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
+  t.after(() => browser.close());
+  const node = await startTimbala({ directory: scratch.directory });
+  t.after(() => node.kill());
+  const endMs = Date.now();
+  const timestampsMs = Array.from({ length: 600 }, (_, index) => endMs - (599 - index) * minuteMs);
+  const seriesOf = (name: string, scale: number) => ({
+    labels: ['__name__', name, 'job', 'shop'],
+    timestampsMs,
+    values: Float64Array.from(timestampsMs, (_, index) => scale * (2 + Math.sin(index / 9))),
+  });
+  const exemplars = [0.8, 0.5, 0.2].map((hours, index) => ({
+    labels: ['trace_id', index === 1 ? markup : `4bf92f3577b34da${index}`],
+    value: 2 + index,
+    timestampMs: endMs - hours * hourMs,
+  }));
+  await write(node.url, [{ ...seriesOf('latency_seconds', 1), exemplars }, seriesOf('disk_free_bytes', -1.23456e11)]);
+
+  const site = await WatchedPage.open(browser, `${node.url}/-/healthy`);
+  const { page } = site;
+  const hoursByQuery = new Map<string | null, number>();
+  page.on('request', (request) => {
+    const form = new URLSearchParams(request.postData() ?? '');
+    if (request.url().endsWith('query_range'))
+      hoursByQuery.set(form.get('query'), Math.round((Number(form.get('end')) - Number(form.get('start'))) / 3600));
+  });
+  const link = {
+    'g0.expr': 'latency_seconds',
+    'g0.show_exemplars': 1,
+    'g1.expr': 'disk_free_bytes',
+    'g1.range_input': '10h',
+  };
+  await page.goto(`${node.url}/graph?${textOf({ ...link, 'g2.expr': '40 + 2', 'g2.tab': 1 })}`);
+  const panel = (number: number) => page.getByRole('region', { name: `Panel ${number}` });
+  await panel(3).getByRole('cell', { name: '42', exact: true }).waitFor();
+  await panel(2).locator('.legend-values').last().waitFor();
+  assert.deepEqual(Object.fromEntries(hoursByQuery), { latency_seconds: 1, disk_free_bytes: 10 });
+
+  await panel(1).getByText('3 exemplars').click();
+  await panel(1).getByRole('cell', { name: markup }).waitFor();
+  // The second exemplar is in the middle of the hour.
+  await panel(1).locator('.u-over').scrollIntoViewIfNeeded();
+  const { x, y, width, height } = (await panel(1).locator('.u-over').boundingBox()) ?? assert.fail('no plot');
+  const isPointedAt = (): Promise<boolean> => panel(1).locator('.graph-tip', { hasText: markup }).isVisible();
+  for (let downPx = 0; downPx < height && !(await isPointedAt()); downPx += 3)
+    await page.mouse.move(x + width / 2, y + downPx);
+  await page.mouse.down().then(() => page.mouse.up());
+  await panel(1).locator('.graph-exemplar', { hasText: markup }).waitFor();
+  await site.takeScreenshots('exemplars');
+
+  for (const widthPx of [360, 1280]) {
+    await page.setViewportSize({ width: widthPx, height: 800 });
+    const gapsPx = await panel(2)
+      .locator('.legend-values')
+      .last()
+      .evaluate((row) => {
+        const boxes = Array.from(row.children, (cell) => {
+          const text = document.createRange();
+          text.selectNodeContents(cell);
+          return text.getBoundingClientRect();
+        });
+        return boxes.slice(1).map(({ left }, index) => left - (boxes[index]?.right ?? 0));
+      });
+    assert.ok(gapsPx.length === 3 && gapsPx.every((gapPx) => gapPx >= 8), `gaps of ${gapsPx.join()} px`);
+  }
+  await panel(2).evaluate((element) => element.scrollIntoView());
+  await site.takeScreenshots('panels');
+
+  await panel(1).getByRole('button', { name: 'Remove panel' }).click();
+  await eventually(async () => assert.equal(await panel(1).locator('.cm-content').innerText(), 'disk_free_bytes'));
+  await panel(2).getByRole('button', { name: 'Add panel' }).click();
+  await panel(3).getByText('Enter an expression').waitFor();
+  assert.match(page.url(), /g0\.expr=disk_free_bytes.*g0\.range_input=10h.*g1\.tab=table/);
+  await site.close();
+});

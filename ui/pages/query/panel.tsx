@@ -1,0 +1,90 @@
+// One panel of the start page: expressions, the time that they are asked for, and a view of the results.
+import { useState } from 'preact/hooks';
+import { stepFor } from '../../base/time-window.ts';
+import type { QueryState } from './address.ts';
+import { remember, textsOf, useDrafts } from './drafts.ts';
+import { Expressions } from './expressions.tsx';
+import { RangeControls } from './range-controls.tsx';
+import { PanelChange } from './view-props.ts';
+import { viewOf, views } from './views.ts';
+
+const refreshMinMs = 5_000;
+const refreshMaxMs = 60_000;
+const graphSwitches = [
+  ['isStacked', 'Stacked'],
+  ['showsExemplars', 'Exemplars'],
+] as const;
+
+interface PanelProps {
+  readonly state: QueryState;
+  readonly isExample: boolean;
+  readonly runsCount: number;
+  readonly onChange: (state: QueryState) => void;
+  /** Adds a panel. `state` has what is being written in this one. */
+  readonly onAdd: (state: QueryState) => void;
+  /** Undefined for the only panel. */
+  readonly onRemove: (() => void) | undefined;
+}
+
+export function Panel({ state, isExample, runsCount, onChange, onAdd, onRemove }: PanelProps) {
+  const [drafts, setDrafts] = useDrafts(state.expressions);
+  const [isLive, setIsLive] = useState(true);
+  const withDrafts = (): QueryState => {
+    const written = textsOf(drafts);
+    remember(written);
+    return written.length > 0 ? { ...state, expressions: written } : state;
+  };
+  const change = (part: Partial<QueryState>): void => onChange({ ...withDrafts(), ...part });
+  const stepMs = (state.stepS ?? stepFor(state.rangeS)) * 1000;
+  const refreshMs = Math.min(refreshMaxMs, Math.max(refreshMinMs, stepMs));
+  const { id: viewId, Content } = viewOf(state.view);
+  return (
+    <PanelChange.Provider value={change}>
+      <Expressions drafts={drafts} onChange={setDrafts} onRun={() => change({})}>
+        <button type="button" onClick={() => onAdd(withDrafts())}>
+          Add panel
+        </button>
+        {onRemove && (
+          <button type="button" class="quiet" onClick={onRemove}>
+            Remove panel
+          </button>
+        )}
+      </Expressions>
+      <div class="toolbar">
+        <div class="joined" role="group" aria-label="View">
+          {views.map(({ id, title }) => (
+            <button key={id} type="button" aria-pressed={id === viewId} onClick={() => change({ view: id })}>
+              {title}
+            </button>
+          ))}
+        </div>
+        <RangeControls state={state} isLive={isLive} onLive={setIsLive} onChange={change}>
+          {viewId === 'graph' &&
+            graphSwitches.map(([key, title]) => (
+              <button
+                key={key}
+                type="button"
+                aria-pressed={state[key] ?? false}
+                onClick={() => change({ [key]: !state[key] })}
+              >
+                {title}
+              </button>
+            ))}
+        </RangeControls>
+      </div>
+      {state.expressions.length === 0 ? (
+        <p class="result-empty">Enter an expression, and run it.</p>
+      ) : (
+        <Content
+          state={state}
+          isExample={isExample}
+          runsCount={runsCount}
+          refreshMs={isLive && state.endMs === undefined ? refreshMs : undefined}
+          onZoom={(fromS, toS) =>
+            change({ rangeS: Math.max(1, Math.round(toS - fromS)), endMs: Math.round(toS) * 1000 })
+          }
+        />
+      )}
+    </PanelChange.Provider>
+  );
+}
