@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { present } from '../src/base/index.ts';
-import { filledTable, tablesOf } from './figures-page.ts';
+import { filledReadme, filledTable, tablesOf } from './figures-page.ts';
 import { ratioTable } from './report.ts';
 
 const page = `## Writes
@@ -21,11 +21,15 @@ function printed(what: string): string {
   return `ingest, scale 1, seed 1; 2 × New(R), 8 GiB\n\n${ratioTable([...figures.keys()], [{ what, unit: 'ms', figures }])}`;
 }
 
-test('a table gets the figures of its own command, and keeps none of an earlier run', () => {
+test('a table gets the figures of its own command, and marks those of an absent peer with their version', () => {
   assert.deepEqual([table.section, ...table.words], ['Writes', 'ingest', '--scenario=second load']);
   const text = filledTable(table, printed('I1 median'), '0.2.0');
   assert.match(text, /load'` \(0\.2\.0, on 2 × New\)\n/);
-  assert.equal(text.split('\n').at(-1), '| a write <!-- I1 median --> | 2.00 ms | 0.250 × | – |');
+  assert.equal(text.split('\n').at(-1), '| a write <!-- I1 median --> | 2.00 ms | 0.250 × | 9 × (0.1.0) |');
+  assert.match(
+    filledTable(present(tablesOf(`# W\n${text}`)[0], 'a table'), printed('I1 median'), '0.3.0'),
+    /9 × \(0\.1\.0\) \|$/,
+  );
   assert.equal(tablesOf(text)[0]?.text, text);
 });
 
@@ -37,4 +41,23 @@ test('each row of docs/benchmarks.md can be written', () => {
   const text = readFileSync(new URL('../docs/benchmarks.md', import.meta.url), 'utf8');
   const named = tablesOf(text).flatMap((each) => each.text.match(/^\|.* --> \|.*/gm) ?? []);
   assert.deepEqual(named, text.match(/^\| [^|\s-].*/gm));
+});
+
+test('a row of the README gets the range of all its measurements', () => {
+  const figures = `${filledTable(table, printed('I1 median'), '0.10.0')}\n| a loss <!-- I1 p99 --> | 1 ms | 12.0 × | – |`;
+  const readme = '| | better is | ÷ Prometheus | ÷ Thanos | ÷ Mimir |\n| writes <!-- ^I1 --> | lower | 0.250 × | | |';
+  assert.equal(
+    filledReadme(readme, figures).split('\n')[1],
+    '| writes <!-- ^I1 --> | lower | 0.250 to 12.0 × | 9 × (0.1.0) | – |',
+  );
+  assert.throws(() => filledReadme(readme.replace('I1', 'I2'), figures), /no measurement matches "writes/);
+});
+
+test('each figure of the README is one of docs/benchmarks.md', () => {
+  const [readme = '', figures = ''] = ['README.md', 'docs/benchmarks.md'].map((file) =>
+    readFileSync(new URL(`../${file}`, import.meta.url), 'utf8'),
+  );
+  assert.equal(readme, filledReadme(readme, figures));
+  const rows = readme.match(/^\|.*×.*/gm) ?? [];
+  assert.ok(rows.length > 0 && rows.every((row) => row.includes('<!--')), 'each row names its measurements');
 });

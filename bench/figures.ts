@@ -1,13 +1,14 @@
-// `npm run figures`: measures sections of docs/benchmarks.md again, and writes each table as soon as it has its figures.
+// `npm run figures`: measures sections of docs/benchmarks.md again, and writes each table at once, and that of README.md.
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { repositoryRoot } from '../test/support/servers.ts';
-import { filledTable, tablesOf } from './figures-page.ts';
+import { filledReadme, filledTable, tablesOf } from './figures-page.ts';
 import { progress } from './report.ts';
 
 const pagePath = join(repositoryRoot, 'docs', 'benchmarks.md');
+const readmePath = join(repositoryRoot, 'README.md');
 const read = (path: string): string => readFileSync(path, 'utf8');
 const { version } = JSON.parse(read(join(repositoryRoot, 'package.json'))) as { version: string };
 
@@ -41,5 +42,6 @@ for (const table of tables.filter(({ section }) => wanted.includes('all') || wan
     pagePath,
     read(pagePath).replace(table.text, () => filledTable(table, printed, version)),
   );
-  progress(`${table.section}: written; check the text around the table, and README.md`);
+  writeFileSync(readmePath, filledReadme(read(readmePath), read(pagePath)));
+  progress(`${table.section}: written; check the text around its table, and around that of README.md`);
 }

@@ -25,7 +25,8 @@ const user = (home: string, more = {}): NodeJS.ProcessEnv => ({ PATH: path, HOME
 before(() => {
   symlinkSync(findProgram('flock') ?? assert.fail('flock is not on the PATH'), join(path, 'flock'));
   run(folder, command('tar -xzf').replace(/timbala-VERSION\S+/, releaseFile(/-linux-.*\.tar\.gz$/)));
-  for (const name of ['licences.txt', 'timbala.schema.json', 'timbala-web.schema.json', 'timbala.service']) rmSync(join(folder, name));
+  for (const name of ['licences.txt', 'timbala.schema.json', 'timbala-web.schema.json', 'timbala.service'])
+    rmSync(join(folder, name));
   assert.deepEqual(readdirSync(folder), ['timbala']);
 });
 
