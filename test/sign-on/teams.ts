@@ -169,7 +169,9 @@ export const questions: readonly Question[] = [
   ...['labels', 'label/__name__/values', 'label/instance/values', 'search/label_names', 'cardinality'].map((path) =>
     api(path, range),
   ),
-  ...['labels', 'series'].map((path) => api(path, { ...all, limit: 3 })),
+  api('labels', { ...all, limit: 3 }),
+  // Among floats and histograms, it depends on the data files which series a limit keeps.
+  api('series', { ...all, 'match[]': '{__name__=~"m_recent|target_info"}', limit: 3 }),
   api('search/metric_names', { 'search[]': 'm_', include_metadata: 'true', ...range }),
   api('search/label_values', { label: 'namespace', ...range }),
   ...[{}, { limit: 2 }, { metric: 'm_only_1_total' }, { metric: 'm_only_1' }].map((form) => api('metadata', form)),
@@ -203,8 +205,15 @@ export async function answerOf(url: string, user: string, [path, init]: Question
   return text;
 }
 
-/** An oracle has it too, but no reader may see the series of a node's own metrics. */
-const ownMetadata = /,"(?:process|timbala)_\w+":\[\{"type".*?\}\]/g;
+/** An oracle also has the metadata of its own metrics, whose series no reader may see. */
+async function expectedOf(url: string, question: Question): Promise<string> {
+  const [path] = question;
+  if (!path.startsWith('/api/v1/metadata?')) return answerOf(url, '', question);
+  const [limitText = '', limit = Infinity] = /limit=(\d+)/.exec(path) ?? [];
+  const { data } = (await (await fetch(url + path.replace(limitText, ''))).json()) as { data: object };
+  const entries = Object.entries(data).filter(([metric]) => !/^(?:process|timbala)_/.test(metric));
+  return `200 ${JSON.stringify({ status: 'success', data: Object.fromEntries(entries.slice(0, Number(limit))) })}`;
+}
 
 export class Oracles {
   readonly #nodes = new Map<ReaderName, TestNode>();
@@ -236,7 +245,7 @@ export class Oracles {
       const url = urls[index % urls.length] ?? '';
       await answerOf(url, 'root', question);
       for (const name of names) {
-        const expected = (await answerOf(this.#nodes.get(name)?.url ?? '', '', question)).replace(ownMetadata, '');
+        const expected = await expectedOf(this.#nodes.get(name)?.url ?? '', question);
         assert.match(expected, /^200 /, question[0]);
         assert.equal(await answerOf(url, name, question), expected, `${name}: ${question[0]}`);
       }

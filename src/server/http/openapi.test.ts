@@ -73,7 +73,7 @@ after(() => running.node.close());
 const routes = await routesOfNode();
 /** Routes for browsers, and routes that may change without notice. */
 const leftOut =
-  /^\/(?:|query|graph|docs.*|alertmanager-discovery|flags|config|service-discovery|tsdb-status|login|logout|assets\/.*|internal\/.*)$/;
+  /^\/(?:|query|graph|docs.*|alertmanager-discovery|flags|config|service-discovery|tsdb-status|log(?:in|out)|oidc-\w+|assets\/.*|internal\/.*)$/;
 
 test('every route is listed with its methods and access', () => {
   const expected = routes
