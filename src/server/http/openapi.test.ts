@@ -72,12 +72,14 @@ after(() => running.node.close());
 
 const routes = await routesOfNode();
 /** Routes for browsers, and routes that may change without notice. */
-const leftOut =
-  /^\/(?:|query|graph|docs.*|alertmanager-discovery|flags|config|service-discovery|tsdb-status|log(?:in|out)|oidc-\w+|assets\/.*|internal\/.*)$/;
+const leftOut = [
+  /^\/(?:|query|graph|docs.*|alertmanager-discovery|flags|config|service-discovery|tsdb-status|assets\/.*)$/,
+  /^\/(?:log(?:in|out)|oidc-\w+|internal\/.*)$/,
+];
 
 test('every route is listed with its methods and access', () => {
   const expected = routes
-    .filter(({ path }) => !leftOut.test(path))
+    .filter(({ path }) => !leftOut.some((pattern) => pattern.test(path)))
     .flatMap(({ path, methods, access }) =>
       methods.map((method) => `${method} ${path.replaceAll(/:(\w+)/g, '{$1}')} ${access}`),
     );
