@@ -19,8 +19,20 @@ const sentBytesMin = mib;
  */
 const frameBytesMax = 32 * mib;
 
-/** `selections`: one for each request. Their samples are read while the answer is sent. */
-export function* streamChunks(
+/**
+ * `selections`: one for each request. Their samples are read while the answer is sent, but their labels at once: labels take memory when
+ * they are first read, and too many must cause a refusal that the client can read.
+ */
+export function streamChunks(
+  selections: readonly Selection[],
+  requests: readonly SelectRequest[],
+  control: QueryControl,
+): Generator<Uint8Array<ArrayBuffer>, void, undefined> {
+  for (const { series } of selections) for (const each of series) void each.labels;
+  return framesOf(selections, requests, control);
+}
+
+function* framesOf(
   selections: readonly Selection[],
   requests: readonly SelectRequest[],
   control: QueryControl,
