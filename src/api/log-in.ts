@@ -97,14 +97,25 @@ ${content}
 
 const escaped = (text: string): string => text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
 
-/** `message` is HTML. The way to the provider is a link, because the page's `form-action` would stop a form's redirect. */
-function pageAnswer(control: LogInControl, status: number, to: string, message = ''): HttpAnswer {
+interface PageContent {
+  readonly to: string;
+  /** HTML. */
+  readonly message: string;
+  /** True if it is shown at another path than /login. */
+  readonly isElsewhere?: boolean;
+}
+
+/**
+ * The way to the provider is a link, because the page's `form-action` would stop a form's redirect. At /login the form has no action,
+ * because only then does the browser keep the fragment of the wanted page.
+ */
+function pageAnswer(control: LogInControl, status: number, { to, message, isElsewhere }: PageContent): HttpAnswer {
   const provider = control.provider();
   const query = to === '' ? '' : escaped(`?${new URLSearchParams({ to })}`);
   const link =
     provider &&
     `<a href="${escaped(provider.siteUrl.href)}oidc-login${query}">Log in with ${escaped(provider.name)}</a>`;
-  const form = `<form method="post" action="login${query}">
+  const form = `<form method="post"${isElsewhere ? ` action="login${query}"` : ''}>
 <label>Name <input name="user" autocomplete="username" autocapitalize="none" spellcheck="false" required autofocus></label>
 <label>Password <input name="password" type="password" autocomplete="current-password" required></label>
 <button>Log in</button>
@@ -132,13 +143,15 @@ export function logInHandler(control: LogInControl): HttpHandler {
   return async (request): Promise<HttpAnswer> => {
     const onwards = { status: 303, headers: { location: locationOf('') } };
     if (!control.isOn()) return onwards;
-    if (request.method !== 'POST')
-      return pageAnswer(control, 200, wantedPage(request), control.hasUnsharedSession(request) ? unsharedText : '');
+    if (request.method !== 'POST') {
+      const message = control.hasUnsharedSession(request) ? unsharedText : '';
+      return pageAnswer(control, 200, { to: wantedPage(request), message });
+    }
     const refused = control.originRefusal(request);
     if (refused !== undefined) throw new ApiError('forbidden', refused);
     const form = await readChangeParameters(request, { once: ['user', 'password', 'to'] });
     const cookie = await control.logIn(form.get('user'), form.get('password'));
-    if (cookie === undefined) return pageAnswer(control, 401, form.get('to'), wrongText);
+    if (cookie === undefined) return pageAnswer(control, 401, { to: form.get('to'), message: wrongText });
     return { status: 303, headers: { location: locationOf(form.get('to')), 'set-cookie': cookie } };
   };
 }
@@ -156,7 +169,7 @@ export function providerLogInHandlers(control: LogInControl): Readonly<Record<'b
         return { status: 303, headers: { location, 'cache-control': 'no-store' }, cookies };
       } catch (error) {
         const { status, message } = toApiError(error);
-        return pageAnswer(control, status, wantedPage(request), escaped(message));
+        return pageAnswer(control, status, { to: wantedPage(request), message: escaped(message), isElsewhere: true });
       }
     };
   return {

@@ -129,7 +129,7 @@ test('a browser is sent to the log-in page, and then back to the requested page'
     await led.body.dump();
     const page = new URL(String(led.headers['location']), wanted);
     assert.equal(page.pathname, '/login');
-    assert.match(await (await go(page.href)).text(), /<form method="post" action="login\?to=api%2Fv1%2Fquery/);
+    assert.match(await (await go(page.href)).text(), /<form method="post">/);
 
     const logIn = (password: string, sent: Record<string, string> = {}, to = page.href): Promise<Response> =>
       go(to, { method: 'POST', headers: sent, body: new URLSearchParams({ user: 'alice', password }) });
