@@ -43,7 +43,7 @@ function isStale() {
   return inputs.some((file) => statSync(file, { throwIfNoEntry: false })?.mtimeMs > builtMs);
 }
 
-const isOfLaterPage = (path) => /^pages.(?!query\W)/.test(path);
+const isLoadedLater = (path) => /^pages.(?!query\W)|\b(?:heatmap|way)\.css$/.test(path);
 
 /** A sheet of the styles whose paths below ui/ are wanted. Those of the frame come first. */
 function styleSource(isWanted) {
@@ -86,7 +86,7 @@ function bundle(esbuild, directory) {
   });
   const style = esbuild.buildSync({
     ...common,
-    stdin: styleSource((path) => !isOfLaterPage(path)),
+    stdin: styleSource((path) => !isLoadedLater(path)),
     outdir: join(directory, 'assets'),
     entryNames: 'style-[hash]',
   });
@@ -118,7 +118,8 @@ function compress(directory) {
   for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile()) continue;
     const file = join(entry.parentPath, entry.name);
-    writeFileSync(`${file}.gz`, gzipSync(readFileSync(file), { level: 9 }));
+    // A lower `memLevel` makes shorter blocks, whose codes fit the different libraries in a bundle better.
+    writeFileSync(`${file}.gz`, gzipSync(readFileSync(file), { level: 9, memLevel: 6 }));
   }
 }
 

@@ -18,7 +18,7 @@ import { type Run, samplesOf, seriesCount } from './runs.ts';
 /** Of one expression: beyond, lines can't be told apart, and drawing takes seconds. */
 const linesMax = 500;
 const noExemplars: readonly Exemplar[] = [];
-const ExemplarList = loadedComponent(() => import('./exemplar-list.tsx'));
+const ExemplarList = loadedComponent(async () => ({ default: (await import('../../loaded-later.ts')).ExemplarList }));
 
 export interface QueryGraphProps extends RangeAsked {
   readonly unit?: Unit;
