@@ -21,7 +21,7 @@ import {
 import { asMember } from './aged-store.ts';
 
 const seriesPerTarget = 250;
-const targetsCount = 10;
+const targetsCount = 20;
 const scrapesCount = 24;
 /** A target has all its scrapes before the next begins, so series are defined all over the WAL. */
 const requests = Array.from({ length: scrapesCount * targetsCount }, (_, request) => {
