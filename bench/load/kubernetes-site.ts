@@ -146,7 +146,9 @@ function newPod(place: number, random: SeededRandom): Pod {
   const number = place % workloadsCount;
   const workload = `service-${number}`;
   const uid = Array.from({ length: 4 }, () => random.uint32().toString(16).padStart(8, '0')).join('-');
-  const named = { namespace: namespaceOf(number), pod: `${workload}-5c8b7f9d64-${uid.slice(0, 5)}` };
+  // With only hexadecimal digits, two pods would soon have the same name, and Prometheus would refuse the samples of the second.
+  const suffix = Number.parseInt(uid.slice(0, 8), 16).toString(36).padStart(5, '0').slice(-5);
+  const named = { namespace: namespaceOf(number), pod: `${workload}-5c8b7f9d64-${suffix}` };
   return { node: Math.floor(place / podsPerNode), workload, uid, named };
 }
 
