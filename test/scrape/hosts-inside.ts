@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { createServer, type RequestListener } from 'node:http';
+import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -112,8 +112,8 @@ async function startMoto(t: Ending): Promise<string> {
 
 /** Makes pages small, and gives the instances what moto lacks: IPv6 addresses. */
 const relayTo =
-  (motoUrl: string, forms: URLSearchParams[]): RequestListener =>
-  async (request, response) => {
+  (motoUrl: string, forms: URLSearchParams[]) =>
+  async (request: IncomingMessage, response: ServerResponse): Promise<unknown> => {
     const form = new URLSearchParams(await text(request));
     if (request.headers['user-agent']?.startsWith('Timbala')) forms.push(form);
     if (isBroken && form.has('NextToken')) return response.writeHead(403).end('<Code>Denied</Code> for PLANTED');
@@ -143,7 +143,9 @@ await withEnding(async (t) => {
   };
   Object.assign(process.env, ofAws);
   const forms: URLSearchParams[] = [];
-  const aws = `http://${await serve(t, relayTo(await startMoto(t), forms))}`;
+  const relay = relayTo(await startMoto(t), forms);
+  // At the end of the test, moto may be killed in the middle of a request.
+  const aws = `http://${await serve(t, (request, response) => void relay(request, response).catch(() => response.destroy()))}`;
   process.env['AWS_ENDPOINT_URL_STS'] = aws;
   await once(createServer(docker).listen(socketPath).unref(), 'listening');
   const [local, remote] = [{ host: `unix://${socketPath}` }, await serve(t, docker)];
