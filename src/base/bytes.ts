@@ -107,7 +107,10 @@ export class ByteWriter {
   range(source: Uint8Array, start: number, end: number): void {
     if (end - start > loopedBytesMax) return this.bytes(source.subarray(start, end));
     this.#reserve(end - start);
-    for (let at = start; at < end; at++) this.#bytes[this.#length++] = source[at] as number;
+    const bytes = this.#bytes;
+    let length = this.#length;
+    for (let at = start; at < end; at++) bytes[length++] = source[at] as number;
+    this.#length = length;
   }
 
   /** Writes the length (uvarint), then the text in UTF-8. */

@@ -151,7 +151,7 @@ export interface Leaf extends Cached {
   readonly count: number;
 }
 
-interface LeafPointer extends BlockPointer {
+interface ChildPointer extends BlockPointer {
   readonly firstOrdinal: number;
 }
 
@@ -287,11 +287,11 @@ export class BlockTree<L extends Leaf> implements Holder {
     choose: (fences: Fences) => number,
     root = this.#root,
     read?: (pointer: BlockPointer) => Fences,
-  ): LeafPointer {
+  ): ChildPointer {
     for (let fences = root; ;) {
       const index = choose(fences);
       const pointer = pointerAt(fences, index);
-      if (fences.level === 0) return { ...pointer, firstOrdinal: present(fences.ordinals[index], 'fence') };
+      if (fences.level === 0) return pointer;
       fences = read ? read(pointer) : this.#readFences(pointer);
     }
   }
@@ -307,7 +307,7 @@ export class BlockTree<L extends Leaf> implements Holder {
     return fences;
   }
 
-  #readLeaf(pointer: LeafPointer): L {
+  #readLeaf(pointer: ChildPointer): L {
     const file = this.#leafFile;
     const key = file.cacheKey(pointer.offset);
     const cached = file.caches.get(key) as L | undefined;
@@ -327,12 +327,13 @@ export class BlockTree<L extends Leaf> implements Holder {
   }
 }
 
-const describe = (fence: LeafPointer, { firstOrdinal, count }: Leaf): string =>
+const describe = (fence: ChildPointer, { firstOrdinal, count }: Leaf): string =>
   `a fence for entry ${fence.firstOrdinal} at offset ${fence.offset} with ${fence.bytesCount} bytes, ` +
   `and a leaf of ${count} entries from ${firstOrdinal} on`;
 
-function pointerAt(fences: Fences, index: number): BlockPointer {
+function pointerAt(fences: Fences, index: number): ChildPointer {
   return {
+    firstOrdinal: present(fences.ordinals[index], 'fence'),
     offset: present(fences.offsets[index], 'fence'),
     bytesCount: present(fences.bytesCounts[index], 'fence'),
   };

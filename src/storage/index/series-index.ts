@@ -2,7 +2,7 @@
 // cache, and keeps more only until that cache is trimmed. Positions are ranks in label order.
 import {
   ByteReader,
-  ByteWriter,
+  type ByteWriter,
   type Check,
   kib,
   mapChecked,
@@ -15,6 +15,7 @@ import { listedBytes } from '../label-memory.ts';
 import type { Cached, Holder, PartCaches } from './block-cache.ts';
 import type { BlockTree } from './block-tree.ts';
 import { pairKey, postingsBlockBytes } from './index-writer.ts';
+import { LabelWalk } from './label-walk.ts';
 import { decodePostings, firstPosting, firstPostingBytesMax } from './postings.ts';
 import type { NamesLeaf, PairsLeaf, PostingsLeaf, SeriesLeaf } from './series-leaves.ts';
 import { allRuns, countOf, countUpTo, expand, intersect, noRuns, type Runs, subtract, unite } from './runs.ts';
@@ -59,8 +60,7 @@ export class SeriesIndex implements Holder {
   readonly #caches: PartCaches;
   readonly #pairStrings = new Map<number, readonly [name: string, value: string]>();
   #pairStringsBytes = 0;
-  /** The last row that `labelBytes` wrote: its `count` pairs, and the offset at which each ends. */
-  readonly #walk = { count: 0, ids: [] as number[], ends: [] as number[], bytes: new ByteWriter() };
+  readonly #walk = new LabelWalk((id, target) => this.#writePair(id, target));
 
   constructor(trees: SeriesIndexTrees, counts: SeriesIndexCounts) {
     this.#trees = trees;
@@ -90,29 +90,11 @@ export class SeriesIndex implements Holder {
     return labels;
   }
 
-  /**
-   * The canonical bytes of a series' labels: a view, valid until the next call. Neighbouring series share most of their labels, so reading
-   * series in order only writes the labels that change.
-   */
+  /** The canonical bytes of a series' labels: a view, valid until the next call. It is quickest for series in order. */
   labelBytes(position: number): Uint8Array {
-    const leaf = this.#trees.series.leafAt(position);
-    const row = position - leaf.firstOrdinal;
-    const start = row === 0 ? 0 : (leaf.ends[row - 1] as number);
-    const count = (leaf.ends[row] as number) - start;
-    const walk = this.#walk;
-    const { ids, ends, bytes } = walk;
-    let i = 0;
-    while (i < count && i < walk.count && ids[i] === leaf.pairs[start + i]) i++;
-    walk.count = i;
-    bytes.truncate(i === 0 ? 0 : (ends[i - 1] as number));
-    for (; i < count; i++) {
-      const id = leaf.pairs[start + i] as number;
-      this.#writePair(id, bytes);
-      ids[i] = id;
-      ends[i] = bytes.length;
-      walk.count++;
-    }
-    return bytes.view();
+    const { firstOrdinal, ends, pairs } = this.#trees.series.leafAt(position);
+    const row = position - firstOrdinal;
+    return this.#walk.bytesOf(pairs, row === 0 ? 0 : (ends[row - 1] as number), ends[row] as number);
   }
 
   /** Gives the value of one label by position. Undefined if no series has the label. */

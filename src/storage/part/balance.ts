@@ -107,7 +107,7 @@ function* checkNew(part: Part): Steps<Flaws> {
 
 /**
  * Reads all samples of some partitions of a part, and compares them with its digests. `sumOf` gets each series, and returns the sum of its
- * hashes. `partitions` must be ascending. Throws what `Part.read` throws.
+ * hashes. `partitions` must be ascending. Throws what `Part.readAll` throws.
  */
 export function* readProved(
   part: Part,
@@ -123,7 +123,7 @@ export function* readProved(
   for (const [index, position] of positions.entries()) {
     const fingerprint = part.fingerprint(position);
     samples.clear();
-    part.read(position, -Infinity, Infinity, samples, undefined, () => positions.subarray(index + 1));
+    part.readAll(position, samples, () => positions.subarray(index + 1));
     balance.add(partitionOf(fingerprint), sumOf(fingerprint, samples));
     yield;
   }

@@ -133,3 +133,26 @@ test('a series keeps its timestamps if they are those of one page of a denser se
       assert.deepEqual(readPlain(open(disk, 'part'), position), samples);
   }
 });
+
+test('a merge caches nothing for each target, whose series come in turns', () => {
+  const [targetsCount, metricsCount] = [200, 10];
+  const cachedBytes = (offsetOf: (target: number) => number): number => {
+    const scrapes = (minutes: readonly number[]): PlainSeries[] =>
+      Array.from({ length: targetsCount * metricsCount }, (_, n) => ({
+        labels: Labels.of({ __name__: `m${Math.floor(n / targetsCount)}`, pod: String(1000 + (n % targetsCount)) }),
+        samples: minutes.map((minute) => [timeOf(minute) + offsetOf(n % targetsCount), bitsOf(1)]),
+      }));
+    const [disk, caches] = [new SimDisk(), new PartCaches()];
+    const inputs = [scrapes([0, 1]), scrapes([2, 3])].map((series, n) => {
+      writeTestPart(disk, `in-${n}`, oneDay, sourceOf(series));
+      return openPart(disk, `in-${n}`, kernel, caches);
+    });
+    writeTestPart(disk, 'out', oneDay, mergeParts(inputs));
+    assert.deepEqual(plainPart(open(disk, 'out')), scrapes([0, 1, 2, 3]));
+    return caches.samples.sizeBytes;
+  };
+  assert.equal(
+    cachedBytes((target) => target),
+    cachedBytes(() => 0),
+  );
+});

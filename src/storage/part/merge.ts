@@ -1,7 +1,7 @@
 // Merges parts: series in label order, samples by time. If two samples have the same timestamp, the merge order decides which one stays.
 // Deleted samples are left out. What it reads and leaves out, it adds to a balance.
 import { present } from '../../base/index.ts';
-import { compareValueBits, type Labels, SampleBuffer, uniteBodies } from '../../model/index.ts';
+import { appendSamples, compareValueBits, type Labels, SampleBuffer, uniteBodies } from '../../model/index.ts';
 import { compareLabelBytes } from '../index/label-rows.ts';
 import type { Balance } from './balance.ts';
 import { isPartDamage } from './damage.ts';
@@ -28,8 +28,6 @@ export function mergeParts(inputs: readonly Part[], options: PartMergeOptions = 
   return new PartMerger(inputs, options);
 }
 
-const allTime: TimeInterval = { startMs: Number.NEGATIVE_INFINITY, endMs: Number.POSITIVE_INFINITY };
-
 /** The present position in one input. */
 interface Cursor {
   readonly part: Part;
@@ -38,16 +36,18 @@ interface Cursor {
   /** The position after the last series to read. */
   readonly end: number;
   position: number;
-  labelBytes: Uint8Array;
+}
+
+/** The cursors that point to one series. They ascend by rank, so that samples of inputs that do not overlap follow one another. */
+interface Waiting {
+  readonly labelBytes: Uint8Array;
+  readonly cursors: Cursor[];
 }
 
 class PartMerger implements SeriesSource {
   readonly #options: PartMergeOptions;
-  /**
-   * The last one is next: they descend by their series, and then by the time of their parts, so that samples of inputs that do not overlap
-   * can be read one after another. A large node has dozens, one for each lane of each generation.
-   */
-  readonly #cursors: Cursor[] = [];
+  /** Descending, so the last one is next. A large node merges dozens of inputs, one for each lane of each generation. */
+  readonly #waiting: Waiting[] = [];
   #samples = new SampleBuffer();
   #other = new SampleBuffer();
   #merged = new SampleBuffer();
@@ -59,74 +59,90 @@ class PartMerger implements SeriesSource {
     for (const [rank, part] of inputs.toSorted((a, b) => a.meta.minTimeMs - b.meta.minTimeMs).entries()) {
       const position = after ? part.seriesThrough(after) : 0;
       const end = through ? part.seriesThrough(through) : part.meta.seriesCount;
-      if (position < end) this.#insert({ part, rank, end, position, labelBytes: part.labelBytes(position) });
+      if (position < end) this.#enqueue({ part, rank, end, position }, undefined);
     }
   }
 
   next(): PartSeries | undefined {
-    for (;;) {
-      const least = this.#cursors.at(-1);
-      if (!least) return undefined;
-      const { part, position, labelBytes } = least;
-      const fingerprint = part.fingerprint(position);
-      this.#samples.clear();
-      this.#takeSamples(labelBytes, fingerprint);
+    for (let least; (least = this.#waiting.pop());) {
+      const { labelBytes, cursors } = least;
+      const fingerprint = present(cursors[0], 'cursor').part.kernel.fingerprint(labelBytes).slice();
+      this.#takeSamples(cursors, fingerprint);
       if (this.#samples.count > 0) return { labelBytes, fingerprint, samples: this.#samples };
     }
-  }
-
-  #insert(cursor: Cursor): void {
-    const cursors = this.#cursors;
-    let low = 0;
-    for (let high = cursors.length; low < high;) {
-      const middle = (low + high) >>> 1;
-      if (compareCursors(cursors[middle] as Cursor, cursor) > 0) low = middle + 1;
-      else high = middle;
-    }
-    cursors.splice(low, 0, cursor);
+    return undefined;
   }
 
   /** Reads the series from every input that has it, and moves their cursors to the next series. */
-  #takeSamples(labelBytes: Uint8Array, fingerprint: Uint8Array): void {
+  #takeSamples(cursors: readonly Cursor[], fingerprint: Uint8Array): void {
     const { isDropped } = this.#options;
-    const cursors = this.#cursors;
-    let first = cursors.length - 1;
-    while (first > 0 && Buffer.compare((cursors[first - 1] as Cursor).labelBytes, labelBytes) === 0) first--;
-    for (const cursor of cursors.splice(first).reverse()) {
+    let likely: Waiting | undefined;
+    this.#samples.clear();
+    for (const cursor of cursors) {
       if (!isDropped?.(fingerprint, cursor.part.meta.tombstoneSeq, () => cursor.part.labels(cursor.position)))
         this.#append(cursor, fingerprint);
-      if (++cursor.position === cursor.end) continue;
-      cursor.labelBytes = cursor.part.labelBytes(cursor.position);
-      this.#insert(cursor);
+      if (++cursor.position < cursor.end) likely = this.#enqueue(cursor, likely);
     }
   }
 
-  #append({ part, position, end }: Cursor, fingerprint: Uint8Array): void {
-    const samples = this.#samples;
+  /** `likely` is tried first: inputs that have one series usually have the same next one. */
+  #enqueue(cursor: Cursor, likely: Waiting | undefined): Waiting {
+    const labelBytes = cursor.part.labelView(cursor.position);
+    const waiting =
+      likely && Buffer.compare(likely.labelBytes, labelBytes) === 0 ? likely : this.#waitingFor(labelBytes);
+    const { cursors } = waiting;
+    let at = cursors.length;
+    for (; at > 0 && (cursors[at - 1] as Cursor).rank > cursor.rank; at--) cursors[at] = cursors[at - 1] as Cursor;
+    cursors[at] = cursor;
+    return waiting;
+  }
+
+  /** Finds the entry of a series, or inserts one with a copy of its labels. */
+  #waitingFor(labelBytes: Uint8Array): Waiting {
+    const all = this.#waiting;
+    let low = 0;
+    for (let high = all.length; low < high;) {
+      const middle = (low + high) >>> 1;
+      const order = compareLabelBytes((all[middle] as Waiting).labelBytes, labelBytes);
+      if (order === 0) return all[middle] as Waiting;
+      if (order > 0) low = middle + 1;
+      else high = middle;
+    }
+    const waiting = { labelBytes: labelBytes.slice(), cursors: [] };
+    all.splice(low, 0, waiting);
+    return waiting;
+  }
+
+  #append(cursor: Cursor, fingerprint: Uint8Array): void {
+    const { part, position } = cursor;
+    const [samples, other] = [this.#samples, this.#other];
     const labels = (): Labels => part.labels(position);
     const deleted = this.#options.deletedIntervals?.(fingerprint, labels, part.meta) ?? [];
-    const lastMs = samples.count > 0 ? present(samples.timestampsMs[samples.count - 1], 'sample') : -Infinity;
-    const { startMs, endMs } = this.#options.range ?? allTime;
-    const following = part.meta.moved && (() => positionsFrom(position + 1, end));
     const wrong = this.#options.damaged?.get(part);
     if (wrong?.has(partitionOf(fingerprint))) return;
-    const isDamaged = wrong !== undefined;
-    if (!isDamaged && deleted.length === 0 && lastMs < part.timeRange(position).minTimeMs) {
-      part.read(position, startMs, endMs, samples, undefined, following);
-      return;
-    }
-    this.#other.clear();
     try {
-      part.read(position, startMs, endMs, this.#other, undefined, following);
+      this.#read(cursor, other);
     } catch (error) {
-      if (isDamaged && isPartDamage(error)) return;
+      if (wrong && isPartDamage(error)) return;
       throw error;
     }
     this.#leftOut.clear();
-    for (const interval of deleted) removeInterval(this.#other, interval, this.#leftOut);
-    unite(samples, this.#other, this.#merged, this.#leftOut);
+    for (const interval of deleted) removeInterval(other, interval, this.#leftOut);
+    if (samples.count === 0) [this.#samples, this.#other] = [other, samples];
+    else if (follows(other, samples)) appendSamples(samples, other);
+    else {
+      unite(samples, other, this.#merged, this.#leftOut);
+      [this.#samples, this.#merged] = [this.#merged, samples];
+    }
     this.#options.balance?.addSamples(part.kernel, fingerprint, this.#leftOut);
-    [this.#samples, this.#merged] = [this.#merged, samples];
+  }
+
+  #read({ part, position, end }: Cursor, into: SampleBuffer): void {
+    const { range } = this.#options;
+    const following = part.meta.moved && (() => positionsFrom(position + 1, end));
+    into.clear();
+    if (range) part.read(position, range.startMs, range.endMs, into, undefined, following);
+    else part.readAll(position, into, following);
   }
 }
 
@@ -134,11 +150,9 @@ function* positionsFrom(first: number, end: number): Generator<number> {
   for (let position = first; position < end; position++) yield position;
 }
 
-/** Inputs often point to the same series, and comparing all bytes is the fastest way to find that out. */
-function compareCursors(a: Cursor, b: Cursor): number {
-  return Buffer.compare(a.labelBytes, b.labelBytes) === 0
-    ? a.rank - b.rank
-    : compareLabelBytes(a.labelBytes, b.labelBytes);
+/** Whether all samples of `later` are newer than those of `earlier`, which is not empty. */
+function follows(later: SampleBuffer, earlier: SampleBuffer): boolean {
+  return later.count === 0 || (later.timestampsMs[0] as number) > (earlier.timestampsMs[earlier.count - 1] as number);
 }
 
 /** Merges two buffers. Of two samples with the same timestamp, the greater in the merge order stays, and the other goes to `losers`. */

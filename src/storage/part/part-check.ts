@@ -1,4 +1,4 @@
-// Reads all samples of a part as queries do, and compares them with its digests and with all that is derived from them.
+// Decodes all samples of a part, and compares them with its digests and with all that is derived from them.
 //
 // Wrong samples are damage. Wrong derived data is not: rollups, postings, flags and times can be made again from the samples.
 import { errorMessage, hasCode, TimbalaError } from '../../base/index.ts';
@@ -19,7 +19,7 @@ export interface CheckedPart extends WithRollups {
   readonly bodiesCount: number;
   labels(position: number): Labels;
   fingerprint(position: number): Uint8Array;
-  read(position: number, startMs: number, endMs: number, into: SampleBuffer): void;
+  readAll(position: number, into: SampleBuffer): void;
   hasBodies(position: number): boolean;
   flagsAllStale(position: number, samples: SampleBuffer): boolean;
   digests(): PartitionDigest[];
@@ -120,7 +120,7 @@ class PartCheck {
   #read(position: number): boolean {
     this.#samples.clear();
     try {
-      this.#part.read(position, -Infinity, Infinity, this.#samples);
+      this.#part.readAll(position, this.#samples);
       return true;
     } catch (error) {
       if (!hasCode(error, 'PART_CORRUPT')) throw error;

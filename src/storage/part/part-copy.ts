@@ -94,7 +94,7 @@ export class PartCopy implements CopySource {
   #decode(position: number, following: () => Iterable<number>): PartitionDigest {
     const samples = this.#samples;
     samples.clear();
-    this.#part.read(position, -Infinity, Infinity, samples, undefined, following);
+    this.#part.readAll(position, samples, following);
     const fingerprint = this.#part.fingerprint(position);
     const [partition, count] = [partitionOf(fingerprint), samples.count];
     const sum = this.#part.kernel.digestOf(fingerprint, samples.timestampsMs, samples.values, count);

@@ -30,7 +30,7 @@ import { type Footer, type LaterTreeName, partFile, readFooter, readMeta, type T
 import { isMovedKind, MovedPages, writeKept } from './moved-pages.ts';
 import { lowerBound } from './slots.ts';
 import { decodeTilesLeaf, type FrameSpan, TileReader } from './tile-reader.ts';
-import { decodeColumnsLeaf, TimelinesLeaf } from './timeline-leaves.ts';
+import { decodeColumnsLeaf, type TimelinePages, TimelinesLeaf } from './timeline-leaves.ts';
 import { TimelineReader, type TimestampsKey } from './timeline-reader.ts';
 import type { Moved, PartitionDigest, PartMeta, TimeInterval } from './types.ts';
 
@@ -320,18 +320,41 @@ export class Part implements Holder, Disposable {
     into.count = at;
   }
 
+  /**
+   * Appends all samples of a series to `into`, for a pass over many series. Unlike `read`, it caches nothing for each timeline: a node with
+   * ten thousand targets has more of them than the cache holds, and in label order each comes again only after all others.
+   */
+  readAll(position: number, into: SampleBuffer, following?: () => Iterable<number>): void {
+    this.#checkPosition(position);
+    const timeline = this.#timelines.pagesOf(this.#series.timelineId(position));
+    if (this.#moved) this.#moved.ahead = undefined;
+    if (this.#histograms && this.hasBodies(position))
+      addBodies(into, findHistograms(this.#histograms, position, -Infinity, Infinity));
+    if (this.#moved) this.#moved.ahead = this.#framesOf.bind(this, position, following, -Infinity, Infinity);
+    into.timestampsKey = undefined;
+    for (let page = 0; page < timeline.columnIds.length; page++) {
+      const count = this.#putTimestamps(timeline, page, into);
+      if (this.#tiles.decode({ position, timeline, page }, count)) into.mayHoldStale = true;
+      into.values.set(this.kernel.valuesIn(0, count), into.count);
+      into.count += count;
+    }
+  }
+
+  /** Writes the timestamps of a page after the samples of `into`, and returns their number. */
+  #putTimestamps(timeline: TimelinePages, page: number, into: SampleBuffer): number {
+    const timesMs = this.#timelines.column(timeline, page);
+    into.reserve(timesMs.length);
+    into.timestampsMs.set(timesMs, into.count);
+    return timesMs.length;
+  }
+
   /** Replaces the contents of `into` by the timestamps of a series, with any values. A moved part has them on the disk. */
   readTimestamps(position: number, into: SampleBuffer): void {
     this.#checkPosition(position);
-    const timelineId = this.#series.timelineId(position);
-    const { count, pieces } = this.#timelines.view(timelineId, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY);
-    const timeline = this.#timelines.pagesOf(timelineId);
+    const timeline = this.#timelines.pagesOf(this.#series.timelineId(position));
     into.clear();
-    into.reserve(count);
-    for (const piece of pieces) {
-      into.timestampsMs.set(this.#timelines.timesOf(timeline, piece), into.count);
-      into.count += piece.to - piece.from;
-    }
+    for (let page = 0; page < timeline.columnIds.length; page++)
+      into.count += this.#putTimestamps(timeline, page, into);
   }
 
   /**

@@ -176,7 +176,7 @@ export class TimelineReader {
     // The first slot that ends after the start of the range.
     const first = lowerBound(slotStartsMs, 0, slotStartsMs.length, startMs - widthMs + 1);
     for (let page = first; page < slotStartsMs.length && (slotStartsMs[page] as number) <= endMs; page++) {
-      const times = this.#column(timeline, page);
+      const times = this.column(timeline, page);
       const from = lowerBound(times, 0, times.length, startMs);
       const to = lowerBound(times, from, times.length, endMs + 1);
       if (from === to) continue;
@@ -193,7 +193,7 @@ export class TimelineReader {
     if (samplesCount <= shortColumnMax && piece.decodedCount++ < shortDecodingsMax) {
       return this.#decode(timeline, page).subarray(from, to);
     }
-    return (piece.timesMs = this.#column(timeline, page, 0).subarray(from, to));
+    return (piece.timesMs = this.column(timeline, page, 0).subarray(from, to));
   }
 
   /** Returns a function that tells whether a timeline has timestamps within [startMs, endMs]. It remembers its results. */
@@ -219,15 +219,15 @@ export class TimelineReader {
     const isWithin = (page: number): boolean => {
       const slotStartMs = slotStartsMs[page] as number;
       if (slotStartMs >= startMs && slotStartMs + widthMs - 1 <= endMs) return true;
-      const times = this.#column(timeline, page);
+      const times = this.column(timeline, page);
       return (times[lowerBound(times, 0, times.length, startMs)] ?? Infinity) <= endMs;
     };
     // Only the first and the last slot can be cut by the range.
     return end - first > 2 || (first < end && (isWithin(first) || isWithin(end - 1)));
   }
 
-  /** Valid until the cache of samples gets another entry, or the kernel decodes timestamps. */
-  #column(timeline: TimelinePages, page: number, uncachedMax = shortColumnMax): Float64Array {
+  /** The timestamps of a page. They are valid until the cache of samples gets another entry, or the kernel decodes timestamps. */
+  column(timeline: TimelinePages, page: number, uncachedMax = shortColumnMax): Float64Array {
     const key = this.#columnsSerial * 2 ** 32 + present(timeline.columnIds[page], 'page');
     const cached = this.#caches.samples.get(key) as CachedColumn | undefined;
     const baseMs = this.#baseOf(timeline, page);
@@ -272,8 +272,8 @@ export class TimelineReader {
   /** The first and the last timestamp of a timeline. */
   timeRange(timelineId: number): { readonly minTimeMs: number; readonly maxTimeMs: number } {
     const timeline = this.pagesOf(timelineId);
-    const minTimeMs = present(this.#column(timeline, 0)[0], 'timestamp');
-    const maxTimeMs = present(this.#column(timeline, timeline.columnIds.length - 1).at(-1), 'timestamp');
+    const minTimeMs = present(this.column(timeline, 0)[0], 'timestamp');
+    const maxTimeMs = present(this.column(timeline, timeline.columnIds.length - 1).at(-1), 'timestamp');
     return { minTimeMs, maxTimeMs };
   }
 }

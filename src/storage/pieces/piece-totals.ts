@@ -26,7 +26,7 @@ export function* totalsOfPiece(
     for (const { count, sum } of part.digests()) all.add(0, { samplesCount: count, sum });
     for (const position of new Set(Object.values(localShares).flatMap((matchers) => [...part.select(matchers)]))) {
       samples.clear();
-      part.read(position, -Infinity, Infinity, samples);
+      part.readAll(position, samples);
       const { timestampsMs, values, count } = samples;
       local[localShareOf(part.labels(position)) as LocalShare].add(0, {
         samplesCount: count,
