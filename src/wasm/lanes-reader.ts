@@ -29,12 +29,12 @@ export class LanesReader {
 
   /** The series come lane by lane. */
   writeIdentities(refs: Uint32Array, take: (entries: Uint8Array) => void): void {
-    for (const lane of this.lanes) {
-      lane.writeIdentities(
-        this.#bits === 0 ? refs : refs.filter((ref) => this.#laneOf(ref) === lane),
-        this.#bits,
-        take,
-      );
+    const ofLane = new Uint32Array(refs.length);
+    for (const [lane, reader] of this.lanes.entries()) {
+      let count = 0;
+      for (let i = 0; i < refs.length; i++)
+        if (((refs[i] as number) & (this.lanes.length - 1)) === lane) ofLane[count++] = refs[i] as number;
+      reader.writeIdentities(ofLane.subarray(0, count), this.#bits, take);
     }
   }
 

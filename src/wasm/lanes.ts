@@ -252,17 +252,13 @@ export class Lanes {
     for (const { lane, head } of shares) calls[lane] = head.reserveAppend(slot);
     const threadsCount = Math.floor(this.staged.samplesCount / samplesPerThread);
     this.#run(calls, threadsCount, meanwhile && (() => meanwhile(shares.map(({ head }) => head))));
-    let [appended, duplicates] = [0, 0];
-    const firstUsed: number[] = [];
-    const lateRows: number[] = [];
-    for (const { lane, head, rows } of shares) {
-      const outcome = head.appendOutcome();
-      appended += outcome.appended;
-      duplicates += outcome.duplicates;
-      for (const ownRef of outcome.firstUsed) firstUsed.push(refOf(lane, ownRef, this.#bits));
-      for (const row of outcome.lateRows) lateRows.push(rows[row] as number);
-    }
-    return { appended, duplicates, firstUsed: new Uint32Array(firstUsed), lateRows: new Uint32Array(lateRows) };
+    const outcomes = shares.map(({ lane, head, rows }) => ({ lane, rows, outcome: head.appendOutcome() }));
+    return {
+      appended: sumOf(outcomes, ({ outcome }) => outcome.appended),
+      duplicates: sumOf(outcomes, ({ outcome }) => outcome.duplicates),
+      firstUsed: joined(outcomes.map(({ lane, outcome }) => refsOfLane(lane, outcome.firstUsed, this.#bits))),
+      lateRows: joined(outcomes.map(({ rows, outcome }) => outcome.lateRows.map((row) => rows[row] as number))),
+    };
   }
 
   markPassing(): void {
@@ -312,6 +308,22 @@ export class Lanes {
     const sum = this.#holders().reduce((total, head) => total + head.fingerprintSum(), 0n);
     return BigInt.asUintN(64, sum);
   }
+}
+
+function refsOfLane(lane: number, ownRefs: Uint32Array, laneBits: number): Uint32Array {
+  const refs = new Uint32Array(ownRefs.length);
+  for (let i = 0; i < refs.length; i++) refs[i] = refOf(lane, ownRefs[i] as number, laneBits);
+  return refs;
+}
+
+function joined(lists: readonly Uint32Array[]): Uint32Array<ArrayBuffer> {
+  const all = new Uint32Array(sumOf(lists, ({ length }) => length));
+  let count = 0;
+  for (const list of lists) {
+    all.set(list, count);
+    count += list.length;
+  }
+  return all;
 }
 
 function sumOf<Item>(items: readonly Item[], valueOf: (item: Item) => number): number {

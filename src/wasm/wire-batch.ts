@@ -113,7 +113,7 @@ export const word = {
   convertedAddress: 27,
   convertedBytes: 28,
 } as const;
-type HeaderWord = keyof typeof word;
+type HeaderWord = (typeof word)[keyof typeof word];
 
 // Record of a new series: row, address and length of the canonical labels, flags, fingerprint, raw hash.
 const newSeriesBytes = 48;
@@ -159,40 +159,41 @@ export class KernelBatch implements WireBatch {
     this.#words = new Uint32Array(0);
   }
 
-  word(name: HeaderWord): number {
-    return this.#wordAt(headerAddress + 4 * word[name]);
+  /** Takes an index, because each new series needs several words, and V8 would look up a name in a hash table. */
+  header(index: HeaderWord): number {
+    return this.#wordAt(headerAddress + 4 * index);
   }
 
   get rowsCount(): number {
-    return this.word('rowsCount');
+    return this.header(word.rowsCount);
   }
 
   get samplesCount(): number {
-    return this.word('samplesCount');
+    return this.header(word.samplesCount);
   }
 
   get refs(): Uint32Array {
-    return new Uint32Array(this.#memory.buffer, this.word('referencesAddress'), this.rowsCount);
+    return new Uint32Array(this.#memory.buffer, this.header(word.referencesAddress), this.rowsCount);
   }
 
   get samplesEnd(): Uint32Array {
-    return new Uint32Array(this.#memory.buffer, this.word('samplesEndAddress'), this.rowsCount);
+    return new Uint32Array(this.#memory.buffer, this.header(word.samplesEndAddress), this.rowsCount);
   }
 
   get partitions(): Uint16Array {
-    return new Uint16Array(this.#memory.buffer, this.word('partitionsAddress'), this.rowsCount);
+    return new Uint16Array(this.#memory.buffer, this.header(word.partitionsAddress), this.rowsCount);
   }
 
   get timestampsMs(): BigInt64Array {
-    return new BigInt64Array(this.#memory.buffer, this.word('timestampsAddress'), this.samplesCount);
+    return new BigInt64Array(this.#memory.buffer, this.header(word.timestampsAddress), this.samplesCount);
   }
 
   get valueBits(): BigUint64Array {
-    return new BigUint64Array(this.#memory.buffer, this.word('valuesAddress'), this.samplesCount);
+    return new BigUint64Array(this.#memory.buffer, this.header(word.valuesAddress), this.samplesCount);
   }
 
   get newSeriesCount(): number {
-    return this.word('newSeriesCount');
+    return this.header(word.newSeriesCount);
   }
 
   newSeriesRow(index: number): number {
@@ -221,16 +222,16 @@ export class KernelBatch implements WireBatch {
   }
 
   get histogramsCount(): number {
-    return this.word('histogramsCount');
+    return this.header(word.histogramsCount);
   }
 
   get startsCount(): number {
-    return this.version === 2 ? this.word('startsCount') : 0;
+    return this.version === 2 ? this.header(word.startsCount) : 0;
   }
 
   starts(): SentStarts {
     const { startsCount } = this;
-    const view = new DataView(this.#memory.buffer, this.word('startsAddress'), startsCount * startBytes);
+    const view = new DataView(this.#memory.buffer, this.header(word.startsAddress), startsCount * startBytes);
     const rows = new Uint32Array(startsCount);
     const timestampsMs = new BigInt64Array(startsCount);
     const valueBits = new BigUint64Array(startsCount);
@@ -243,12 +244,12 @@ export class KernelBatch implements WireBatch {
   }
 
   get exemplarsCount(): number {
-    return this.word('exemplarsCount');
+    return this.header(word.exemplarsCount);
   }
 
   exemplars(): readonly SentExemplar[] {
     const symbols = this.#symbols;
-    const first = this.word('exemplarsAddress');
+    const first = this.header(word.exemplarsAddress);
     return Array.from({ length: this.exemplarsCount }, (_, i) => {
       const record = first + i * exemplarBytes;
       const message = this.#bytes.subarray(this.#wordAt(record + 4), this.#wordAt(record + 8));
@@ -261,24 +262,28 @@ export class KernelBatch implements WireBatch {
   }
 
   get #histogramRecords(): DataView {
-    return new DataView(this.#memory.buffer, this.word('histogramsAddress'), this.histogramsCount * histogramBytes);
+    return new DataView(
+      this.#memory.buffer,
+      this.header(word.histogramsAddress),
+      this.histogramsCount * histogramBytes,
+    );
   }
 
   histograms(): { readonly sent: readonly SentHistogram[]; readonly staleCount: number } {
-    const converted = this.word('convertedAddress');
-    const copied = this.#memory.buffer.slice(converted, converted + this.word('convertedBytes'));
+    const converted = this.header(word.convertedAddress);
+    const copied = this.#memory.buffer.slice(converted, converted + this.header(word.convertedBytes));
     return readHistograms(this.#histogramRecords, this.refs, copied);
   }
 
   get rejections(): readonly WireRejection[] {
-    return readRejections(this.#memory.buffer, this.word('rejectionsAddress'), this.#symbols);
+    return readRejections(this.#memory.buffer, this.header(word.rejectionsAddress), this.#symbols);
   }
 
   get metadata(): readonly MetricMetadata[] {
-    const count = this.word('metadataCount');
+    const count = this.header(word.metadataCount);
     if (count === 0) return [];
     const symbols = this.#symbols;
-    const address = this.word('metadataAddress');
+    const address = this.header(word.metadataAddress);
     const entries: MetricMetadata[] = [];
     for (let at = address; at < address + 8 * count; at += 8) {
       const start = this.#wordAt(at);
@@ -293,8 +298,8 @@ export class KernelBatch implements WireBatch {
   /** Undefined for version 1.0. */
   get #symbols(): SymbolTexts | undefined {
     if (this.version === 1) return undefined;
-    const count = this.word('symbolsCount');
-    const address = this.word('symbolsAddress');
+    const count = this.header(word.symbolsCount);
+    const address = this.header(word.symbolsAddress);
     return (reference) => {
       if (reference >= count) return '';
       const start = this.#wordAt(address + reference * symbolBytes);
@@ -306,7 +311,7 @@ export class KernelBatch implements WireBatch {
   /** Address of the record of a new series. */
   #newSeries(index: number): number {
     assert(index < this.newSeriesCount, 'the new series is one of the batch');
-    return this.word('newSeriesAddress') + index * newSeriesBytes;
+    return this.header(word.newSeriesAddress) + index * newSeriesBytes;
   }
 
   #wordAt(address: number): number {

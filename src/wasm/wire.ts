@@ -92,7 +92,7 @@ export class WireKernel {
         `the request has ${bodyBytes} bytes, at most ${bodyBytesMax} are accepted; send fewer samples at once`,
       );
     }
-    return new Uint8Array(this.#memory.buffer, this.#batch.word('bodyAddress'), bodyBytes);
+    return new Uint8Array(this.#memory.buffer, this.#batch.header(word.bodyAddress), bodyBytes);
   }
 
   /**
@@ -171,11 +171,11 @@ export class WireKernel {
 
   /** Number of entries in the raw-hash cache. */
   get cacheEntriesCount(): number {
-    return this.#batch.word('cacheEntriesCount');
+    return this.#batch.header(word.cacheEntriesCount);
   }
 
   get cacheBytes(): number {
-    return this.#batch.word('cacheBytes');
+    return this.#batch.header(word.cacheBytes);
   }
 
   #instantiate(): { memory: WebAssembly.Memory; exports: WireExports } {
@@ -215,7 +215,7 @@ export class WireKernel {
   }
 
   #decodeError(result: number, version: WriteVersion): TimbalaError {
-    const offset = this.#batch.word('errorOffset');
+    const offset = this.#batch.header(word.errorOffset);
     switch (result) {
       case status.snappyCorrupt:
         return new TimbalaError('WIRE_CORRUPT', {
@@ -230,7 +230,7 @@ export class WireKernel {
       case status.decompressedTooLarge:
         return new TimbalaError(
           'WIRE_TOO_LARGE',
-          `the request has ${this.#batch.word('decompressedBytes')} bytes decompressed, at most ${this.limits.decompressedBytesMax} ` +
+          `the request has ${this.#batch.header(word.decompressedBytes)} bytes decompressed, at most ${this.limits.decompressedBytesMax} ` +
             'are accepted; send fewer samples at once',
         );
       case status.samplesTooMany:

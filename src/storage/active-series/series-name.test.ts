@@ -39,3 +39,13 @@ test('tenant and metric are those of the labels, whatever was read before', () =
     { numRuns: 1000 },
   );
 });
+
+test('a name is not taken for another whose characters are its bytes', () => {
+  const name = new SeriesName();
+  // With so many, some of them meet in the table of recent names.
+  for (let n = 0; n < 20_000; n++) {
+    const metric = Array.from(String(n), (digit) => String.fromCodePoint(0x100 + 0x41 * Number(digit))).join('');
+    for (const each of [Buffer.from(metric).toString('latin1'), metric])
+      assert.equal(name.read(encodeLabels(Labels.of({ __name__: each }))).metric, each);
+  }
+});

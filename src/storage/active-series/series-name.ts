@@ -13,6 +13,8 @@ import {
 const underscore = 0x5f;
 /** The names that a node gives to its own metrics. */
 const ownNames = /^(?:timbala_|process_|up$)/;
+const textsCount = 1024;
+const keptTextBytesMax = 256;
 
 export class SeriesName {
   tenant = defaultTenant;
@@ -23,6 +25,8 @@ export class SeriesName {
   readonly #decisive = new Uint8Array(256);
   #decisiveCount = 0;
   #at = 0;
+  /** Recent names, by a hash of their bytes. A new string would have to be decoded, and hashed for each map in which it is looked up. */
+  readonly #texts = Array<string>(textsCount).fill('');
 
   /** True if all three are short, and hold for every series that has the same labels beginning with an underscore. */
   get isShared(): boolean {
@@ -54,8 +58,8 @@ export class SeriesName {
       const end = this.#endOfText(labels);
       const value = this.#at;
       this.#at = end;
-      if (isText(labels, name, nameEnd, metricNameLabel)) this.metric = utf8Text(labels.subarray(value, end));
-      else if (isText(labels, name, nameEnd, tenantLabel)) this.tenant = utf8Text(labels.subarray(value, end));
+      if (isText(labels, name, nameEnd, metricNameLabel)) this.metric = this.#textOf(labels, value, end);
+      else if (isText(labels, name, nameEnd, tenantLabel)) this.tenant = this.#textOf(labels, value, end);
       else if (isText(labels, name, nameEnd, valueKindLabel)) this.isCounted = isText(labels, value, end, 'histogram');
     }
     if (this.tenant === defaultTenant && ownNames.test(this.metric)) {
@@ -64,6 +68,18 @@ export class SeriesName {
     }
     for (let at = 0; at < this.#decisiveCount; at++) this.#decisive[at] = labels[at] as number;
     return this;
+  }
+
+  #textOf(labels: Uint8Array, start: number, end: number): string {
+    let hash = 0;
+    for (let at = start; at < end; at++) hash = (Math.imul(hash, 31) + (labels[at] as number)) | 0;
+    const slot = hash & (textsCount - 1);
+    const known = this.#texts[slot] as string;
+    if (isText(labels, start, end, known)) return known;
+    const text = utf8Text(labels.subarray(start, end));
+    // `isText` compares bytes with characters, which is only right for ASCII.
+    if (text.length === end - start && text.length <= keptTextBytesMax) this.#texts[slot] = text;
+    return text;
   }
 
   /** Reads the length of a text, and stays at its first byte. */
