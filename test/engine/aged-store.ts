@@ -25,11 +25,16 @@ export function watchReads(context: Pick<TestContext, 'mock'>): { samplesCount: 
     yield 0;
     return { derived: undefined, lacking: undefined };
   });
-  const { read } = Part.prototype;
+  const { read, readAll: readSeries } = Part.prototype;
   context.mock.method(Part.prototype, 'read', function (this: Part, ...given: Parameters<Part['read']>) {
     const before = given[3].count;
     read.apply(this, given);
     seen.samplesCount += given[3].count - before;
+  });
+  context.mock.method(Part.prototype, 'readAll', function (this: Part, ...given: Parameters<Part['readAll']>) {
+    const before = given[1].count;
+    readSeries.apply(this, given);
+    seen.samplesCount += given[1].count - before;
   });
   return seen;
 }

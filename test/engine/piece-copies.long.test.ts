@@ -38,10 +38,12 @@ async function holding(samples: readonly Sample[], lanes?: typeof oneLane): Prom
 
 /** Resolves with a member that has taken the piece, and the series whose samples the sender has read for it. */
 async function fillFrom(t: TestContext, make: () => Promise<Uint8Array[]>) {
-  const read = t.mock.method(Part.prototype, 'read');
+  const reads = [t.mock.method(Part.prototype, 'read'), t.mock.method(Part.prototype, 'readAll')];
   const files = await make();
-  const decoded = read.mock.calls.map((call) => (call.this as Part).labels(call.arguments[0]).get('series'));
-  read.mock.restore();
+  const decoded = reads.flatMap(({ mock }) =>
+    mock.calls.map((call) => (call.this as Part).labels(call.arguments[0]).get('series')),
+  );
+  for (const { mock } of reads) mock.restore();
   const receiver = await Member.start();
   await receiver.take(files);
   return { receiver, decoded: decoded.sort() };
