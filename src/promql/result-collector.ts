@@ -1,4 +1,5 @@
 // Makes the result of a query from its top operator. It reads one row after the other, and keeps only the steps with a value.
+import { concatenated } from '../base/index.ts';
 import { Labels } from '../model/index.ts';
 import { type FloatHistogram, histogramBytes, type HistogramAt } from './histograms/index.ts';
 import { executionError } from './operators/errors.ts';
@@ -6,7 +7,6 @@ import { extendedPoints } from './operators/extended-selectors.ts';
 import { expectAll, type HistogramSteps, Row, type VectorOperator } from './operators/operator.ts';
 import type { Evaluation } from './operators/evaluation.ts';
 import type { RangeSource } from './operators/range-source.ts';
-import { concatenated } from './operators/runs.ts';
 import { WindowLookup } from './operators/sample-lookup.ts';
 import { checking, WorkMeter } from './operators/work-meter.ts';
 import type { Grid } from './plan/grid.ts';
@@ -136,7 +136,10 @@ function joinPieces(pieces: readonly MatrixSeries[], grid: Grid, spans: GridSpan
   const found = pieces.flatMap((piece) => piece.histograms ?? []);
   const histograms = found.length > 0 ? found : undefined;
   const filled = pieces.filter(({ values }) => values.length > 0);
-  const values = concatenated(filled.map((piece) => piece.values));
+  const values = concatenated(
+    Float64Array,
+    filled.map((piece) => piece.values),
+  );
   if (values.length === 0) return { labels, timestampsMs: values, values, histograms };
   const stepOf = (timeMs: number): number => (timeMs - grid.startMs) / grid.stepMs;
   const firstStep = stepOf(filled[0]?.timestampsMs[0] as number);
@@ -144,7 +147,10 @@ function joinPieces(pieces: readonly MatrixSeries[], grid: Grid, spans: GridSpan
   const timestampsMs =
     endStep - firstStep === values.length
       ? spans.timestampsMs(firstStep, endStep)
-      : concatenated(filled.map((piece) => piece.timestampsMs));
+      : concatenated(
+          Float64Array,
+          filled.map((piece) => piece.timestampsMs),
+        );
   return { labels, timestampsMs, values, histograms };
 }
 

@@ -8,7 +8,7 @@
 // - Every method is synchronous. Threads may do the work of the lanes (`LaneRunner`), but only until the method returns.
 //
 // A batch is staged in a head without series, the desk, and divided from there. A single lane is its own desk, and nothing is copied.
-import { assert, mib, present } from '../base/index.ts';
+import { assert, concatenated, mib, present } from '../base/index.ts';
 import {
   type AppendOutcome,
   type GenerationStats,
@@ -253,11 +253,13 @@ export class Lanes {
     const threadsCount = Math.floor(this.staged.samplesCount / samplesPerThread);
     this.#run(calls, threadsCount, meanwhile && (() => meanwhile(shares.map(({ head }) => head))));
     const outcomes = shares.map(({ lane, head, rows }) => ({ lane, rows, outcome: head.appendOutcome() }));
+    const firstUsed = outcomes.map(({ lane, outcome }) => refsOfLane(lane, outcome.firstUsed, this.#bits));
+    const lateRows = outcomes.map(({ rows, outcome }) => outcome.lateRows.map((row) => rows[row] as number));
     return {
       appended: sumOf(outcomes, ({ outcome }) => outcome.appended),
       duplicates: sumOf(outcomes, ({ outcome }) => outcome.duplicates),
-      firstUsed: joined(outcomes.map(({ lane, outcome }) => refsOfLane(lane, outcome.firstUsed, this.#bits))),
-      lateRows: joined(outcomes.map(({ rows, outcome }) => outcome.lateRows.map((row) => rows[row] as number))),
+      firstUsed: concatenated(Uint32Array, firstUsed),
+      lateRows: concatenated(Uint32Array, lateRows),
     };
   }
 
@@ -295,13 +297,7 @@ export class Lanes {
   stagedCells(): Float64Array<ArrayBuffer> {
     if (this.#bits === 0) return this.#desk.stagedCells();
     const ofLanes = this.#holders().map((head) => head.stagedCells());
-    const cells = new Float64Array(sumOf(ofLanes, ({ length }) => length));
-    let count = 0;
-    for (const ofLane of ofLanes) {
-      cells.set(ofLane, count);
-      count += ofLane.length;
-    }
-    return cells;
+    return concatenated(Float64Array, ofLanes);
   }
 
   fingerprintSum(): bigint {
@@ -314,16 +310,6 @@ function refsOfLane(lane: number, ownRefs: Uint32Array, laneBits: number): Uint3
   const refs = new Uint32Array(ownRefs.length);
   for (let i = 0; i < refs.length; i++) refs[i] = refOf(lane, ownRefs[i] as number, laneBits);
   return refs;
-}
-
-function joined(lists: readonly Uint32Array[]): Uint32Array<ArrayBuffer> {
-  const all = new Uint32Array(sumOf(lists, ({ length }) => length));
-  let count = 0;
-  for (const list of lists) {
-    all.set(list, count);
-    count += list.length;
-  }
-  return all;
 }
 
 function sumOf<Item>(items: readonly Item[], valueOf: (item: Item) => number): number {

@@ -1,14 +1,13 @@
 // Joins states of an aggregation, each over some of the series. The result equals that of one aggregation over all series: in every bit for
 // count, group, min and max, and within the precision of compensated sums for sum and avg (docs/promql.md). If the result could depend on
 // the order of the series, PARTIAL_INEXACT is thrown, and the engine reads the samples instead.
-import { TimbalaError, unreachable } from '../../base/index.ts';
+import { concatenated, TimbalaError, unreachable } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import type { PartialState } from '../operators/accumulators.ts';
 import type { PartialOperator } from '../operators/aggregation.ts';
 import type { Row, SourcedSeries, VectorOperator } from '../operators/operator.ts';
 import {
   appendRun,
-  concatenated,
   copyValues,
   differenceOf,
   forEachRun,
@@ -121,7 +120,12 @@ function joinPieces(pieces: readonly PartialSeries[]): PartialSeries {
   const { labels, first, columns } = pieces.reduce((a, b) => (Labels.compare(a.first, b.first) <= 0 ? a : b));
   const runs: number[] = [];
   for (const piece of pieces) forEachRun(piece.runs, (from, end) => appendRun(runs, from, end));
-  const joined = columns.map((_, i) => concatenated(pieces.map((piece) => piece.columns[i] as Float64Array)));
+  const joined = columns.map((_, i) =>
+    concatenated(
+      Float64Array,
+      pieces.map((piece) => piece.columns[i] as Float64Array),
+    ),
+  );
   return { labels, first, runs, columns: joined };
 }
 

@@ -123,13 +123,3 @@ export function copyValues(from: Float64Array, fromAt: number, to: Float64Array,
   if (count < longRunSteps) for (let i = 0; i < count; i++) to[toAt + i] = from[fromAt + i] as number;
   else to.set(count === from.length ? from : from.subarray(fromAt, fromAt + count), toAt);
 }
-
-export function concatenated(arrays: readonly Float64Array[]): Float64Array {
-  const whole = new Float64Array(arrays.reduce((length, array) => length + array.length, 0));
-  let at = 0;
-  for (const array of arrays) {
-    whole.set(array, at);
-    at += array.length;
-  }
-  return whole;
-}
