@@ -321,8 +321,8 @@ export class Part implements Holder, Disposable {
   }
 
   /**
-   * Appends all samples of a series to `into`, for a pass over many series. Unlike `read`, it caches nothing for each timeline: a node with
-   * ten thousand targets has more of them than the cache holds, and in label order each comes again only after all others.
+   * Like `read` of all times, for a pass over many series. It caches nothing for each timeline, because those of ten thousand targets would
+   * leave the cache before they come again. Throws PART_CORRUPT and the bucket's errors; `into` may then hold some of the samples.
    */
   readAll(position: number, into: SampleBuffer, following?: () => Iterable<number>): void {
     this.#checkPosition(position);
