@@ -60,6 +60,7 @@ const addedFormats: Readonly<Record<ReleaseVersion, string>> = {
   '0.4.0': 'scraping problems',
   '0.5.0': 'scraped generated',
   '0.6.0': 'changes agreement',
+  '0.7.0': 'room gaps bitmaps compressed usage',
 };
 
 function formatsOf(version: ReleaseVersion): Record<string, number> {

@@ -34,6 +34,8 @@ function contentOf(directory: string): Map<string, string> {
 const meetings = [
   [lastReleaseVersion, 'opens', 'floats'],
   [lastReleaseVersion, 'opens', 'histograms'],
+  ['0.6.0', 'opens', 'floats'],
+  ['0.6.0', 'opens', 'histograms'],
   ['0.5.0', 'opens', 'floats'],
   ['0.5.0', 'opens', 'histograms'],
   ['0.4.0', 'opens', 'floats'],

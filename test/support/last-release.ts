@@ -18,13 +18,15 @@ const releaseCommits = {
   '0.5.0': 'e469fbb8006cbbf7be0a2e8c0000e105f424777e',
   /** Calls itself 0.6.0-dev. */
   '0.6.0': '2af770a697c3a7d8d2ddee24b36d1b7795506732',
+  /** Calls itself 0.7.0-dev. */
+  '0.7.0': 'eb2f49df5913381180a6cb598b1cfa4be1d16f33',
 } as const;
 
 export type ReleaseVersion = keyof typeof releaseCommits;
 
 export const releaseVersions = Object.keys(releaseCommits) as ReleaseVersion[];
 
-export const lastReleaseVersion: ReleaseVersion = '0.6.0';
+export const lastReleaseVersion: ReleaseVersion = '0.7.0';
 
 function run(command: string, commandArguments: readonly string[], cwd: string, input?: Uint8Array): Buffer {
   const options = { cwd, maxBuffer: 1 << 30, ...(input ? { input } : {}) };
