@@ -1,4 +1,4 @@
-// X1 to X3: what access by label and JWTs cost. The same node or cluster answers both sides of each ratio, in turns.
+// X1 to X4: what access by label and JWTs cost. The same node or cluster answers both sides of each ratio, in turns.
 import { createHash } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,10 +24,17 @@ import { type BenchOptions, loadEndMs, Measurements, rotated, scaled } from './r
 /** The first is the restricted user, or the user with a JWT. */
 export const accessColumns = ['timbala', 'unrestricted'];
 
-/** `typed`: what the unrestricted user puts into the query. The two selectors overlap, and cover three quarters of the series. */
+/**
+ * `typed`: what the unrestricted user puts into the query. The selectors of X2 overlap, and cover three quarters of the series. X4 has a
+ * twentieth of them, and its second selector matches none.
+ */
 const cases = {
   'X1 one selector': { series: ['{namespace=~"team-1.*"}'], typed: 'namespace=~"team-1.*"' },
   'X2 two selectors': { series: ['{namespace=~"team-1.*"}', '{node=~".*[0-4]"}'], typed: '' },
+  'X4 a small team with two selectors': {
+    series: ['{namespace="team-1"}', '{job="node"}'],
+    typed: 'namespace="team-1"',
+  },
 };
 const shapes = {
   'a panel': { path: 'query_range', turnsCount: 8 },

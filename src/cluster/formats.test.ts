@@ -31,6 +31,7 @@ const allFormats = {
   bitmaps: 1,
   compressed: 1,
   usage: 1,
+  selectors: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

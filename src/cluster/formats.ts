@@ -29,6 +29,7 @@ export type Formats = ReadonlyMap<string, number>;
  * `room`: the question for a member's room, before another one leaves.
  * `gaps`: the request to stop listing gaps of forwarding; `bitmaps`: reads that name their partitions by a hash.
  * `compressed`: reads that ask for compressed frames; `usage`: the record of which metrics were read.
+ * `selectors`: digests of the series that match any of several selectors.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -55,6 +56,7 @@ const additions: readonly (readonly string[])[] = [
   ['gaps'],
   ['bitmaps', 'compressed'],
   ['usage'],
+  ['selectors'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

@@ -1,5 +1,5 @@
 // Access by label: a *restricted* reader sees only the series that match any of some selectors (docs/operating/sign-on.md).
-import { type Matcher, matchersOf, patternOf, type PlainSelector } from './matcher.ts';
+import { Matcher, patternOf, type PlainSelector } from './matcher.ts';
 
 /** The selectors of a restricted reader. Neither the list nor a selector is empty. */
 export type Permitted = readonly PlainSelector[];
@@ -12,28 +12,29 @@ function distinct<Item>(items: readonly Item[]): Item[] {
   return [...byKey.keys()].sort().map((key) => byKey.get(key) as Item);
 }
 
-/** Fewer selectors for the same series, because each costs a selection. Those that differ only in the value of one `=` become one. */
+/** Fewer selectors for the same series, because each costs a selection. Those that differ only in one label's listed values join. */
 export function joinSelectors(selectors: readonly PlainSelector[]): Permitted {
   const names = distinct(selectors.flat().map(([name]) => name));
   return names.reduce(joinedBy, distinct(selectors.map(distinct)));
 }
 
-function joinedBy(selectors: readonly PlainSelector[], name: string): PlainSelector[] {
-  const split = selectors.map((selector) => {
-    const equal = selector.find(([each, operator]) => each === name && operator === '=');
-    return { selector, value: equal?.[2], rest: selector.filter((matcher) => matcher !== equal) };
-  });
-  const alike = Map.groupBy(split, ({ value, rest }) => keyOf([value === undefined, rest]));
-  return [...alike.values()].flatMap((group): PlainSelector[] => {
-    const [first] = group;
-    const values = distinct(group.flatMap(({ value }) => value ?? []));
-    if (!first || values.length < 2) return first ? [first.selector] : [];
-    return [distinct([...first.rest, [name, '=~', patternOf(values)] as const])];
-  });
+/** The values that a matcher lists, by `=` or by a pattern such as `a|b`, which an earlier join may have made. */
+function listedValues([name, operator, value]: PlainSelector[number]): readonly string[] | undefined {
+  if (operator === '=') return [value];
+  return operator === '=~' ? new Matcher(name, operator, value).alternatives : undefined;
 }
 
-/** They hold for every permitted series, and perhaps for others. */
-export function commonMatchers([first = [], ...others]: Permitted): Matcher[] {
-  const keys = others.map((selector) => new Set(selector.map(keyOf)));
-  return matchersOf(first.filter((matcher) => keys.every((ofOther) => ofOther.has(keyOf(matcher)))));
+function joinedBy(selectors: readonly PlainSelector[], name: string): PlainSelector[] {
+  const split = selectors.map((selector) => {
+    const listing = selector.find((matcher) => matcher[0] === name && listedValues(matcher));
+    const rest = selector.filter((matcher) => matcher !== listing);
+    return { selector, values: listing && listedValues(listing), rest };
+  });
+  const alike = Map.groupBy(split, ({ values, rest }) => keyOf([values === undefined, rest]));
+  return [...alike.values()].flatMap((group): PlainSelector[] => {
+    const [first] = group;
+    const values = distinct(group.flatMap((each) => each.values ?? []));
+    if (!first || group.length < 2 || values.length < 2) return first ? [first.selector] : [];
+    return [distinct([...first.rest, [name, '=~', patternOf(values)] as const])];
+  });
 }

@@ -116,6 +116,8 @@ export interface FragmentRequest {
   readonly encoded: Uint8Array;
   /** They select all series that the aggregation reads. */
   readonly matchers: readonly Matcher[];
+  /** For a restricted reader: a series must also match one of these selectors. */
+  readonly permitted?: readonly (readonly Matcher[])[] | undefined;
   /** The steps that are wanted now: all that `encoded` names, or some of them. */
   readonly reach: StepReach;
   /** Given if only nodes that tell this format read the request. */

@@ -3,11 +3,11 @@
 // kinds of each server's series (kinds/), and last the servers (pairs/). In the other order, a stale marker of one server would end the
 // histograms of the other.
 import {
-  commonMatchers,
   defaultTenants,
   kindOf,
   type Labels,
   type Matcher,
+  matchersOf,
   ofTenants,
   type Permitted,
   type Tenants,
@@ -28,7 +28,7 @@ import { PairedQueryable } from './pairs/paired-queryable.ts';
 import type { ReplicaLabels } from './pairs/replica-labels.ts';
 import type { LabelRequest, Queryable, QueryControl, SelectRequest } from './queryable.ts';
 import { selectRolledUp } from './rollups/select-rolled-up.ts';
-import { permittedSeries } from './tenants/permitted-series.ts';
+import { estimatePermitted, permittedSeries } from './tenants/permitted-series.ts';
 import { seriesOfTenants } from './tenants/tenant-series.ts';
 
 /** What decides how a reader sees the stored series. The node that receives a query decides it for all nodes. */
@@ -74,12 +74,12 @@ export function seriesView(
   // The coordinator selects only scattered series, so it needs no first selection to find out if they are pairs.
   const ofPairs = new PairedQueryable(ofEachServer, replicaLabels, { get: () => true, set: () => {} });
   const select: Queryable['select'] = (requests, control) => selectRolledUp(ofPairs, requests, control);
-  // Estimates and comparisons take one list of matchers. Owners that agree on more series also agree on the permitted ones.
-  const common = permitted ? commonMatchers(permitted) : [];
   const ofStored = <Request extends Pick<SelectRequest, 'matchers'>>(request: Request): Request =>
-    samplesOf({ ...request, matchers: ofTenants([...request.matchers, ...common], tenants) });
+    samplesOf({ ...request, matchers: ofTenants(request.matchers, tenants) });
   const ofOwners = stored.fragments?.bind(stored);
-  const ask: Queryable['fragments'] = ofOwners && ((request, ...rest) => ofOwners(ofStored(request), ...rest));
+  const ask: Queryable['fragments'] =
+    ofOwners &&
+    ((request, ...rest) => ofOwners({ ...ofStored(request), permitted: permitted?.map(matchersOf) }, ...rest));
   const noteFallback: Queryable['noteFallback'] = (fallback) => stored.noteFallback?.(fallback);
   const coordinator =
     ask &&
@@ -97,7 +97,10 @@ export function seriesView(
   return {
     ofEachServer,
     select: (requests, control) => selectRolledUp(united, requests.map(noted), control),
-    estimate: async (requests, control) => stored.estimate?.(requests.map(ofStored), control),
+    estimate: estimatePermitted(
+      async (requests, control) => stored.estimate?.(requests.map(ofStored), control),
+      permitted,
+    ),
     expectStretches: () => stored.expectStretches?.(),
     series: (request, control) => united.series(notedAll(request), control),
     labelNames: (request, control) => united.labelNames(notedAll(request), control),

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { addPartition, holdsPartition, partitionsBytes, partitionsCount, present } from '../../src/base/index.ts';
 import { answerDigests } from '../../src/distributed/read/digest-answer.ts';
 import { SegmentSession } from '../../src/distributed/read/segment-session.ts';
-import { columnOf, factOf, fingerprintsOf, Labels, valueIn } from '../../src/model/index.ts';
+import { columnOf, factOf, fingerprintsOf, Labels, Matcher, valueIn } from '../../src/model/index.ts';
 import {
   evaluateFragment,
   type FragmentRequest,
@@ -95,7 +95,7 @@ test('digests read no labels, and a repeated fragment only those of the first se
   const spies = [mock.method(ListLabels.prototype, 'of').mock, mock.method(HeadIndex.prototype, 'valuesOf').mock];
   const counts = (): number[] => spies.map((spy) => spy.callCount());
   await inSession(world, (session) =>
-    answerDigests(reader, session, { ...allPods, sliceMs: timeMs }, segments(), control),
+    answerDigests(reader, session, { selectors: [allPods.matchers], sliceMs: timeMs }, segments(), control),
   );
   assert.deepEqual(counts(), [0, 0]);
   const { encoded } = present(asked, 'the request');
@@ -107,6 +107,20 @@ test('digests read no labels, and a repeated fragment only those of the first se
   for (const spy of spies) spy.resetCalls();
   assert.deepEqual(await evaluate(), first);
   assert.deepEqual(counts(), [10, 0]);
+});
+
+test('the digests of several selectors have each of their series once, and no other', async () => {
+  const world = await openPods('both');
+  const segments = [{ fromMs: allPods.startMs, toMs: timeMs, partitions: everyNth(1) }];
+  const digestsOf = (...patterns: string[]) => {
+    const selectors = patterns.map((pattern) => [new Matcher('pod', '=~', pattern)]);
+    return inSession(world, (session) =>
+      answerDigests(world.storage.reader, session, { selectors, sliceMs: timeMs }, segments, control),
+    );
+  };
+  const overlapping = await digestsOf('none', '.*[12]', '.*[23]', '.*2');
+  assert.deepEqual(overlapping, await digestsOf('.*[123]'));
+  for (const other of ['.*[12]', '.+']) assert.notDeepEqual(overlapping, await digestsOf(other));
 });
 
 test('damage anywhere in an index is found before labels are read, also for a cached list', async () => {

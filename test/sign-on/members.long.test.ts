@@ -107,6 +107,29 @@ test('owners aggregate for restricted users, so their queries move no more bytes
   assert.ok(several <= 1.2 * unrestricted, `${several} bytes, and ${unrestricted} without a restriction`);
 });
 
+test('hidden series change neither what Explain tells a user with two selectors, nor what their query moves', async () => {
+  const ofMetric = (name: string): Question =>
+    api('query', { query: `sum(max_over_time(${name}[25m]))`, time: endMs / 1000 });
+  const readsOf = async (user: string, name: string): Promise<string> => {
+    const form = new URLSearchParams({ query: `sum(max_over_time(${name}[25m]))`, explain: 'true' });
+    const response = await fetch(`${asked}/api/v1/query?${form}`, { headers: headersOf(user) });
+    return JSON.stringify(((await response.json()) as { data: { explain: { reads: unknown } } }).data.explain.reads);
+  };
+  await until(
+    async () => (await readsOf('root', 'busy_total')) !== (await readsOf('root', 'idle_total')),
+    'the series count for others',
+  );
+  await until(
+    async () => (await readsOf('one-server', 'busy_total')) === (await readsOf('one-server', 'idle_total')),
+    'they do not count for this user',
+  );
+  const [hidden, absent] = [
+    await bytesOf('one-server', ofMetric('busy_total')),
+    await bytesOf('one-server', ofMetric('idle_total')),
+  ];
+  assert.ok(hidden <= 1.1 * absent, `${hidden} bytes, and ${absent} for a metric that nobody has`);
+});
+
 test('a member that has missed samples, and has restarted, changes no answer', async () => {
   const member = present(cluster.nodes[3], 'a member');
   await member.kill();

@@ -31,6 +31,8 @@ export type ClusterRequest<Pin> =
       /** In a long query, the first round takes its survey from the pin of the stretches. */
       readonly basis?: Pin | undefined;
       readonly partitions?: Uint8Array | undefined;
+      /** Given if the request needs a later format than `agreement`. */
+      readonly format?: string | undefined;
       readonly pin: Pin;
     }
   /** The push-down after a comparison: each partition from the aggregator for which the digests vouch. */

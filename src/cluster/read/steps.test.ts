@@ -13,6 +13,7 @@ const requests = {
   pushDown: { kind: 'push-down', reach, format: 'census' },
   withOffset: { kind: 'push-down', reach: { ...reach, afterMs: -windowMs }, pin: 1 },
   firstRound: { kind: 'compare', isFirstRound: true, pin: 1 },
+  ofSelectors: { kind: 'compare', isFirstRound: true, pin: 1, format: 'selectors' },
   secondRound: { kind: 'compare', isFirstRound: false, pin: 1 },
   aggregate: { kind: 'aggregate', pin: 1 },
 } satisfies Record<string, ClusterRequest<number>>;
@@ -30,6 +31,8 @@ test('which shortcuts are declined before any member is asked', () => {
     ['pushDown', { unread: 'census', nowMs: 0 }, 'old_member'],
     ['firstRound', { nowMs: 0 }],
     ['firstRound', { unread: 'agreement' }, 'old_member'],
+    ['firstRound', { unread: 'selectors' }],
+    ['ofSelectors', { unread: 'selectors' }, 'old_member'],
     ['aggregate', { nowMs: 0 }],
   ];
   for (const [name, { nowMs = 2 * windowMs, ownsAll = false, unread }, reason] of table) {

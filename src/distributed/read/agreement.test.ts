@@ -75,10 +75,14 @@ for (const [name, [lacks, expected]] of Object.entries(cases))
   test(name, async () => assert.deepEqual(await runsOf(lacks), expected));
 
 test('the request and the answer keep their golden bytes', () => {
-  const wanted = { kind: 'digests', request: { matchers: [new Matcher('job', '=', 'a')], sliceMs: 500 } } as const;
+  const wanted = { kind: 'digests', request: { selectors: [[new Matcher('job', '=', 'a')]], sliceMs: 500 } } as const;
   const request = Buffer.from('\u0004[[[["job","=","a"]]],500]');
   assert.deepEqual(Buffer.from(encodeWanted(wanted)), request);
   assert.deepEqual(decodeWanted(request), wanted);
+  const selectors = [[new Matcher('job', '=', 'a')], [new Matcher('team', '=', 'b')]];
+  const ofSeveral = Buffer.from('\u0004[[[["job","=","a"]],[["team","=","b"]]],500]');
+  assert.deepEqual(Buffer.from(encodeWanted({ kind: 'digests', request: { selectors, sliceMs: 500 } })), ofSeveral);
+  assert.deepEqual(decodeWanted(ofSeveral), { kind: 'digests', request: { selectors, sliceMs: 500 } });
   const segments = [{ fromMs: 1, toMs: 1000, partitions: bitmapOf([258]) }];
   const slices = [...slicesOf(segments, 500)];
   slices[1]?.add(258, 7, -2);

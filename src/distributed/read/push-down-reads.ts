@@ -54,6 +54,10 @@ export function isWorthAgreeing(seriesCount: number, { startMs, endMs }: TimeRan
   return samplesBytesOf(seriesCount, endMs - startMs) >= agreedBytesMin;
 }
 
+/** Estimates and comparisons cover exactly the series that the aggregation reads, so that they neither cost nor tell more. */
+const selectorsOf = ({ matchers, permitted = [[]] }: FragmentRequest): Matcher[][] =>
+  permitted.map((more) => [...matchers, ...more]);
+
 /** The way after a push-down was declined. `comparisonsCount`: those that were begun for it so far. */
 export function wayAfter({ reason }: Fallback, comparisonsCount: number): 'comparison' | 'samples' {
   if (comparisonsCount === 0) return reason === 'recent' || reason === 'backlog' ? 'comparison' : 'samples';
@@ -87,7 +91,7 @@ interface Asked<Sum extends FragmentSum> extends FragmentRequest {
 
 export class PushDownReads {
   readonly #host: PushDownHost;
-  /** By matchers. An agreement serves all runs of steps, and all requests of a census. */
+  /** By selectors. An agreement serves all runs of steps, and all requests of a census. */
   readonly #agreed = new Map<string, Agreed>();
 
   constructor(host: PushDownHost) {
@@ -100,7 +104,7 @@ export class PushDownReads {
     begin: BeginSum<Sum>,
     control: QueryControl,
   ): Promise<Tried<Sum>> {
-    const [{ reads }, { reach, format }, key] = [this.#host, request, request.matchers.join()];
+    const [{ reads }, { reach, format }, key] = [this.#host, request, selectorsOf(request).join(' or ')];
     const asked = { ...request, begin, control };
     try {
       const known = this.#agreed.get(key);
@@ -125,17 +129,21 @@ export class PushDownReads {
     }
   }
 
-  async #agree({ matchers, reach }: FragmentRequest, control: QueryControl): Promise<Tried<Agreed>> {
-    const { reads } = this.#host;
+  async #agree(request: FragmentRequest, control: QueryControl): Promise<Tried<Agreed>> {
+    const [{ reads }, { reach }, selectors] = [this.#host, request, selectorsOf(request)];
     const { fromMs: startMs, toMs: endMs } = rangeOfSteps(reach);
-    const [seriesCount] = (await this.#host.estimate([{ matchers, startMs, endMs }], control)) ?? [];
+    const counts = await this.#host.estimate(
+      selectors.map((matchers) => ({ matchers, startMs, endMs })),
+      control,
+    );
+    const seriesCount = counts?.reduce((sum, count) => sum + count);
     // A node that owns everything has no estimate either, but it does not come here.
     if (seriesCount === undefined) return reads.decline('comparison', { reason: 'old_member' });
     if (!isWorthAgreeing(seriesCount, { startMs, endMs }))
       return reads.decline('comparison', { reason: 'few_samples' });
     const [pin, counted] = [reads.newPin(), new CountedControl(control)];
     try {
-      const tried = await agree(reach, (asked) => this.#digests(matchers, asked, pin, counted));
+      const tried = await agree(reach, (asked) => this.#digests(selectors, asked, pin, counted));
       return tried.kind === 'done' ? { kind: 'done', value: { agreement: tried.value, pin, seriesCount } } : tried;
     } finally {
       counted.giveBack();
@@ -143,15 +151,15 @@ export class PushDownReads {
   }
 
   async #digests(
-    matchers: readonly Matcher[],
+    selectors: readonly (readonly Matcher[])[],
     { fromMs, toMs, sliceMs, isFirstRound, partitions }: AskedDigests,
     pin: number,
     control: QueryControl,
   ): Promise<Tried<ToldDigests[]>> {
     const { reads, reader } = this.#host;
-    const wanted = { matchers, sliceMs };
+    const [wanted, format] = [{ selectors, sliceMs }, selectors.length > 1 ? 'selectors' : undefined];
     const selection = { fromMs, toMs, wanted: encodeWanted({ kind: 'digests', request: wanted }) };
-    const request = { kind: 'compare', isFirstRound, basis: reads.pinOfStretches, partitions, pin } as const;
+    const request = { kind: 'compare', isFirstRound, basis: reads.pinOfStretches, partitions, pin, format } as const;
     const tried = await reads.read({ way: 'comparison', selection, request }, control, (plan, memory) => {
       const frames = new Map<string, Uint8Array>();
       let own: Uint8Array | undefined;

@@ -32,7 +32,8 @@ export interface WantedSamples extends ReadRequest {
 
 /** Requests digests of the matching samples in the segments of the read (slice-digests.ts). */
 export interface WantedDigests {
-  readonly matchers: readonly Matcher[];
+  /** A series counts once if it matches any of these. Several need the format `selectors`. */
+  readonly selectors: readonly (readonly Matcher[])[];
   readonly sliceMs: number;
 }
 
@@ -74,7 +75,7 @@ export function encodeWanted(wanted: Exclude<Wanted, { kind: 'fragment' }>): Uin
 
 function plainOf(wanted: Exclude<Wanted, { kind: 'fragment' }>): unknown {
   if (wanted.kind === 'samples') return wanted.requests.map(samplesToPlain);
-  if (wanted.kind === 'digests') return [selectorsToPlain([wanted.request.matchers]), wanted.request.sliceMs];
+  if (wanted.kind === 'digests') return [selectorsToPlain(wanted.request.selectors), wanted.request.sliceMs];
   return { ...wanted.request, selectors: selectorsToPlain(wanted.request.selectors) };
 }
 
@@ -154,7 +155,7 @@ function spareFrom(plain: unknown): WantedSamples['spare'] {
 function digestsFrom(plain: unknown): WantedDigests {
   const [selectors, sliceMs] = listFrom(plain);
   if (numberFrom(sliceMs) < 1) throw new RangeError('a slice has at least 1 ms');
-  return { matchers: matchersFrom(selectors), sliceMs: numberFrom(sliceMs) };
+  return { selectors: listFrom(selectors).map((each) => matchersFrom([each])), sliceMs: numberFrom(sliceMs) };
 }
 
 function rangeFrom(plain: unknown): TimeRange {

@@ -1,18 +1,21 @@
 // The series that match any selector of a restricted reader, and no others. The selectors become matchers of each request, so the storage
 // never reads another series, and its cached lists, which are keyed by matchers, need to know nothing of readers.
-import { matchersOf, mergedList, type Permitted } from '../../model/index.ts';
+import { type Matcher, matchersOf, mergedList, type Permitted } from '../../model/index.ts';
 import type { StoredSeries } from '../kinds/united-kinds.ts';
-import type { LabelRequest, Queryable } from '../queryable.ts';
+import type { LabelRequest, Queryable, SelectRequest } from '../queryable.ts';
+
+type Estimate = NonNullable<Queryable['estimate']>;
+
+/** Each request once for each selector. */
+const narrowedBy = (requests: readonly SelectRequest[], selectors: readonly (readonly Matcher[])[]): SelectRequest[] =>
+  requests.flatMap((request) => selectors.map((more) => ({ ...request, matchers: [...request.matchers, ...more] })));
 
 /** `permitted` is undefined if the reader is not restricted. */
 export function selectPermitted(select: Queryable['select'], permitted: Permitted | undefined): Queryable['select'] {
   if (!permitted) return select;
   const [selectors, step] = [permitted.map(matchersOf), JSON.stringify(permitted)];
   return async (requests, control) => {
-    const narrowed = requests.flatMap((request) =>
-      selectors.map((more) => ({ ...request, matchers: [...request.matchers, ...more] })),
-    );
-    const selections = await select(narrowed, control);
+    const selections = await select(narrowedBy(requests, selectors), control);
     return requests.map((_, index) => {
       const ofRequest = selections.slice(index * selectors.length, (index + 1) * selectors.length);
       return {
@@ -23,6 +26,15 @@ export function selectPermitted(select: Queryable['select'], permitted: Permitte
         ),
       };
     });
+  };
+}
+
+/** An estimate decides how a query is read, which Explain shows. So it must not count hidden series. It counts overlaps twice. */
+export function estimatePermitted(estimate: Estimate, permitted: Permitted | undefined): Estimate {
+  if (!permitted) return estimate;
+  return async (requests, control) => {
+    const counts = await estimate(narrowedBy(requests, permitted.map(matchersOf)), control);
+    return counts && requests.map(() => counts.splice(0, permitted.length).reduce((sum, count) => sum + count));
   };
 }
 
