@@ -4,6 +4,7 @@ import { connect, type Socket } from 'node:net';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
+import type { TopQueries } from '../api/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../wire/index.ts';
 import {
   oneSample,
@@ -335,4 +336,18 @@ test('on a full disk a node stays ready, refuses writes with a reason, and accep
   await sleep(300);
   assert.equal((await postWrite(url, body)).status, 204);
   await node.close();
+});
+
+test('the slowest queries have all the samples that they have read', async () => {
+  const endMs = Date.now() - 1000;
+  const timestampsMs = Array.from({ length: 100 }, (_, index) => endMs - (99 - index) * 1000);
+  const series = { labels: ['__name__', 'counted'], timestampsMs, values: new Float64Array(100) };
+  await postWrite(running.url, writeBody([series]));
+  await getJson('/api/v1/query?query=sum_over_time(counted[1h])');
+  await (await fetch(`${running.url}/federate?match[]=counted`)).text();
+  const { data } = await getJson<TopQueries>('/api/v1/status/top_queries');
+  const counts = data.queries
+    .filter(({ params }) => JSON.stringify(params).includes('counted'))
+    .map(({ samplesRead, longest }) => [samplesRead, longest.samplesRead]);
+  assert.deepEqual(counts.flat(), [100, 100, 100, 100]);
 });

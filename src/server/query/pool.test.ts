@@ -501,6 +501,7 @@ test('running and waiting queries are listed with their progress and user', asyn
   progress.start(clock.nowMs());
   progress.countRead(40);
   progress.countRead(2);
+  progress.publish();
   await clock.advance(1500);
   const { activeCount, waitingCount, queries } = pool.watched.active();
   assert.deepEqual([activeCount, waitingCount], [1, 1]);

@@ -10,6 +10,7 @@ export class QueryProgress {
   readonly memory: SharedArrayBuffer;
   readonly #flags: Int32Array;
   readonly #figures: BigInt64Array;
+  #unpublishedCount = 0;
 
   constructor(memory = new SharedArrayBuffer(3 * BigInt64Array.BYTES_PER_ELEMENT)) {
     this.memory = memory;
@@ -40,8 +41,15 @@ export class QueryProgress {
     return Number(Atomics.load(this.#figures, startIndex)) || undefined;
   }
 
+  /** The count waits for `publish`, because an atomic addition costs as much as reading a short series. */
   countRead(samplesCount: number): void {
-    Atomics.add(this.#figures, samplesIndex, BigInt(samplesCount));
+    this.#unpublishedCount += samplesCount;
+  }
+
+  /** To be called at each check of the query's limits, and when the query ends. */
+  publish(): void {
+    if (this.#unpublishedCount > 0) Atomics.add(this.#figures, samplesIndex, BigInt(this.#unpublishedCount));
+    this.#unpublishedCount = 0;
   }
 
   get samplesRead(): number {
