@@ -10,40 +10,54 @@ import { Panel } from './panel.tsx';
 /** Every node stores it for itself from its first second on, and all its series fit one axis. A rate would need a second scrape. */
 const example = { expressions: ['up'], rangeS: 300 };
 
+/** What the page knows of a panel beside the address. The `id` keeps its editors with it when another panel is removed. */
+interface Slot {
+  readonly id: number;
+  /** How often it was run again without a change. */
+  readonly runsCount: number;
+}
+
 export default function QueryPage() {
   const search = useSearch();
   const [, navigate] = useLocation();
   const address = useMemo(() => readAddress(search), [search]);
-  const isExample = address.length === 1 && address[0]?.expressions.length === 0;
+  // An empty panel of the address may have text that was not run yet, which the example must not replace.
+  const isExample = address.length === 1 && !new URLSearchParams(search).has('g0.expr');
   const panels = isExample ? address.map((panel) => ({ ...panel, ...example })) : address;
-  useTitle(isExample ? 'Query' : panels.flatMap(({ expressions }) => expressions).join(', '));
-  /** By panel: how often it was run again without a change. */
-  const [runsCounts, setRunsCounts] = useState<readonly number[]>([]);
+  useTitle((isExample ? '' : panels.flatMap(({ expressions }) => expressions).join(', ')) || 'Query');
+  const [knownSlots, setSlots] = useState<readonly Slot[]>([]);
+  const freeId = (knownSlots.at(-1)?.id ?? -1) + 1;
+  const slotAt = (index: number): Slot => knownSlots[index] ?? { id: freeId + index - knownSlots.length, runsCount: 0 };
+  const slots = panels.map((_, index) => slotAt(index));
 
   const show = (next: readonly QueryState[]): void => navigate(`/query?${writeAddress(...next)}`);
   const change = (index: number, changed: QueryState): void => {
-    const next = panels.with(index, changed);
+    const [next, slot] = [panels.with(index, changed), slotAt(index)];
     if (writeAddress(...next) !== writeAddress(...address)) show(next);
-    else setRunsCounts(panels.map((_, each) => (runsCounts[each] ?? 0) + Number(each === index)));
+    else setSlots(slots.with(index, { ...slot, runsCount: slot.runsCount + 1 }));
+  };
+  const remove = (index: number): void => {
+    setSlots(slots.toSpliced(index, 1));
+    show(panels.toSpliced(index, 1));
   };
   return (
     <>
       <h1 class="hidden-text">Query</h1>
       {panels.map((state, index) => (
-        <section key={index} class="panel" aria-label={panels.length > 1 ? `Panel ${index + 1}` : undefined}>
+        <section key={slotAt(index).id} class="panel" aria-label={panels.length > 1 ? `Panel ${index + 1}` : undefined}>
           <Panel
             state={state}
             isExample={isExample}
-            runsCount={runsCounts[index] ?? 0}
+            runsCount={slotAt(index).runsCount}
             onChange={(changed) => change(index, changed)}
             onAdd={(changed) =>
               show([...panels.with(index, changed), { ...emptyPanel, rangeS: state.rangeS, endMs: state.endMs }])
             }
-            onRemove={panels.length > 1 ? () => show(panels.toSpliced(index, 1)) : undefined}
+            onRemove={panels.length > 1 ? () => remove(index) : undefined}
           />
         </section>
       ))}
-      <Connect asked={`${runsCounts.join()} ${search}`} />
+      <Connect asked={`${slots.map(({ runsCount }) => runsCount).join()} ${search}`} />
     </>
   );
 }
