@@ -7,7 +7,7 @@ export { default as Metrics } from './pages/metrics-explorer/index.tsx';
 export { NothingFound } from './pages/query/nothing-found.tsx';
 export { default as Queries } from './pages/queries/index.tsx';
 export { default as Explain } from './pages/query/explain-view.tsx';
-export { default as ExemplarList } from './parts/results/exemplar-list.tsx';
+export { default as Exemplars } from './parts/exemplars/index.tsx';
 export { default as Heatmap } from './pages/query/heatmap-view.tsx';
 export { default as Raw } from './pages/query/raw-view.tsx';
 export { default as Rules } from './pages/rules/index.tsx';

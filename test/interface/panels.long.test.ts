@@ -1,7 +1,9 @@
 // The query page with several panels and with exemplars, as links from Prometheus open it.
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { hourMs, minuteMs } from '../../src/base/index.ts';
+import { palettes } from '../../ui/parts/graph/colours.ts';
 import { Scratch } from '../rules/support.ts';
 import { eventually } from '../scrape/support.ts';
 import { startTimbala } from '../support/servers.ts';
@@ -16,7 +18,7 @@ test('each panel of a link has its own range and view, and a graph shows exempla
   const browser = await openBrowser();
   if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
   t.after(() => browser.close());
-  const node = await startTimbala({ directory: scratch.directory });
+  const node = await startTimbala({ directory: join(scratch.directory, 'panels') });
   t.after(() => node.kill());
   const endMs = Date.now();
   const timestampsMs = Array.from({ length: 600 }, (_, index) => endMs - (599 - index) * minuteMs);
@@ -87,5 +89,69 @@ test('each panel of a link has its own range and view, and a graph shows exempla
   await panel(2).getByRole('button', { name: 'Add panel' }).click();
   await panel(3).getByText('Enter an expression').waitFor();
   assert.match(page.url(), /g0\.expr=disk_free_bytes.*g0\.range_input=10h.*g1\.tab=table/);
+  await site.close();
+});
+
+test('exemplars come and go with their line, and a panel keeps its text when another is removed', async (t) => {
+  const browser = await openBrowser();
+  if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
+  t.after(() => browser.close());
+  const node = await startTimbala({ directory: join(scratch.directory, 'lines') });
+  t.after(() => node.kill());
+  const endMs = Date.now();
+  const timestampsMs = Array.from({ length: 60 }, (_, index) => endMs - (59 - index) * minuteMs);
+  const seriesOf = (service: string, index: number) => ({
+    labels: ['__name__', 'wait_seconds', 'service', service],
+    timestampsMs,
+    values: Float64Array.from(timestampsMs, () => 1 + index),
+    exemplars: [{ labels: ['trace_id', `of-${service}`], value: 5 + index, timestampMs: endMs - hourMs / 2 }],
+  });
+  await write(node.url, ['mail', 'search'].map(seriesOf));
+  const linkTo = (expression: string): string =>
+    `${node.url}/query?${textOf({ 'g0.expr': expression, 'g0.show_exemplars': 1 })}`;
+  const site = await WatchedPage.open(browser, linkTo('max by (service) (wait_seconds)'));
+  const { page } = site;
+  const traces = (): Promise<string[]> => page.getByRole('cell', { name: 'trace_id' }).allInnerTexts();
+  /** Clicks the highest diamond, and returns the pixels around it as hexadecimal digits. */
+  const clickHighest = async (): Promise<string> => {
+    const { x, y, width, height } = (await page.locator('.u-over').boundingBox()) ?? assert.fail('no plot');
+    let top = y;
+    while (top < y + height && !(await page.locator('.graph-tip', { hasText: 'trace_id' }).isVisible()))
+      await page.mouse.move(x + width / 2, (top += 2));
+    await page.mouse.down().then(() => page.mouse.up());
+    return page.locator('canvas').evaluate(
+      (canvas: HTMLCanvasElement, [leftPx = 0, topPx = 0]) => {
+        const box = canvas.getBoundingClientRect();
+        const around = canvas.getContext('2d')?.getImageData(leftPx - box.x - 8, topPx - box.y, 16, 14).data ?? [];
+        return Array.from(around, (byte) => byte.toString(16).padStart(2, '0')).join('');
+      },
+      [x + width / 2, top],
+    );
+  };
+  const [mailColour, searchColour] = palettes.light.map((colour) => new RegExp(`${colour.slice(1)}ff`));
+
+  await page.getByText('2 exemplars').click();
+  assert.match(await clickHighest(), searchColour as RegExp);
+  await page.locator('.graph-exemplar', { hasText: 'of-search' }).waitFor();
+  await site.takeScreenshots('exemplar-colours');
+  await page.locator('.legend').getByText('service="mail"').click();
+  await page.getByText('Left out: 1 exemplar').waitFor();
+  assert.deepEqual([await traces(), await page.locator('.graph-exemplar').count()], [['{trace_id="of-mail"}'], 0]);
+  assert.match(await clickHighest(), mailColour as RegExp);
+
+  await page.goto(linkTo('topk(1, wait_seconds)'));
+  await page.getByText('◆ 1 exemplar').click();
+  await eventually(async () => assert.deepEqual(await traces(), ['{trace_id="of-search"}']));
+
+  const editors = page.locator('.cm-content');
+  await page.getByRole('button', { name: 'Add panel' }).click();
+  await page.getByRole('button', { name: 'Live' }).first().click();
+  await editors.nth(1).fill('wait_seconds > 1 ');
+  await page.getByRole('button', { name: 'Remove panel' }).first().click();
+  await editors.nth(1).waitFor({ state: 'detached' });
+  assert.equal(await page.getByRole('button', { name: 'Live' }).getAttribute('aria-pressed'), 'true');
+  await page.getByRole('button', { name: 'Run' }).click();
+  await page.locator('.legend').getByText('search').waitFor();
+  assert.match(page.url(), /g0\.expr=wait_seconds\+%3E\+1&/);
   await site.close();
 });

@@ -2,20 +2,29 @@
 import { useMemo } from 'preact/hooks';
 import { shortNumber } from '../../base/numbers.ts';
 import { selectorOf } from '../../base/series.ts';
-import { zone } from '../../base/settings.ts';
+import { isDark, zone } from '../../base/settings.ts';
 import { formatTime } from '../../base/time.ts';
 import { Fold } from '../fold.tsx';
+import { strokeOf } from '../graph/colours.ts';
 import type { Exemplar } from '../graph/exemplars.ts';
+import { countOf } from '../results/result.tsx';
 import { SeriesName } from '../series-name.tsx';
 import { type Column, Table } from '../table.tsx';
-import { countOf } from './result.tsx';
+
+export function Diamond({ line }: Pick<Exemplar, 'line'>) {
+  return <span style={{ color: strokeOf(line, isDark.value).colour }}>◆</span>;
+}
 
 type Row = Exemplar & { readonly key: number };
 
 const columns: readonly Column<Row>[] = [
   {
     title: 'Value',
-    cell: ({ value }) => shortNumber(value, '', 6),
+    cell: ({ value, line }) => (
+      <span class="unbroken">
+        {shortNumber(value, '', 6)} <Diamond line={line} />
+      </span>
+    ),
     compare: (a, b) => a.value - b.value,
     isNumber: true,
   },
@@ -28,12 +37,11 @@ const columns: readonly Column<Row>[] = [
   { title: 'Series', cell: ({ series }) => <SeriesName labels={series} />, isExtra: true },
 ];
 
-export default function ExemplarList({ exemplars }: { readonly exemplars: readonly Exemplar[] }) {
+export function ExemplarList({ exemplars }: { readonly exemplars: readonly Exemplar[] }) {
   const rows = useMemo(
     () => exemplars.map((each, key) => ({ ...each, key })).sort((a, b) => b.value - a.value),
     [exemplars],
   );
-  if (rows.length === 0) return <p class="quiet-text">These series have no exemplars in this range.</p>;
   return (
     <Fold summary={`◆ ${countOf(rows.length, 'exemplar')}`}>
       <Table label="Exemplars" columns={columns} rows={rows} firstCount={20} rowKey={({ key }) => key} />

@@ -4,7 +4,7 @@ import { askByForm } from '../../base/node-api.ts';
 import { type Labels, parseValue } from '../../base/series.ts';
 import type { TimeWindow } from '../../base/time-window.ts';
 import type { Exemplar } from '../graph/exemplars.ts';
-import type { Run } from './runs.ts';
+import type { Run } from '../results/runs.ts';
 
 /** `data` of /api/v1/query_exemplars. */
 type Answered = readonly {
@@ -12,33 +12,37 @@ type Answered = readonly {
   readonly exemplars: readonly { readonly labels: Labels; readonly value: string; readonly timestamp: number }[];
 }[];
 
+export interface SeriesExemplars {
+  readonly series: Labels;
+  /** Those of the graph that select the series. */
+  readonly expressions: readonly string[];
+  readonly exemplars: readonly Pick<Exemplar, 'labels' | 'timeS' | 'value'>[];
+}
+
 export interface ExemplarRun {
-  readonly exemplars: readonly Exemplar[];
+  readonly found: readonly SeriesExemplars[];
   readonly warnings: readonly string[];
 }
 
-/** Asks for nothing unless `isWanted`. */
-export function useExemplarRun(
-  { frame, outcomes }: Run<TimeWindow>,
-  isWanted: boolean,
-): Loaded<ExemplarRun | undefined> {
+export function useExemplarRun({ frame, outcomes }: Run<TimeWindow>): Loaded<ExemplarRun> {
   const queries = outcomes.filter(({ failure }) => !failure).map(({ expression }) => expression);
-  return useLoaded(isWanted ? JSON.stringify([queries, frame]) : '', async (signal) => {
-    if (!isWanted) return undefined;
+  return useLoaded(JSON.stringify([queries, frame]), async (signal) => {
     const range = { start: frame.startS, end: frame.endS };
-    const answers = await Promise.all(
-      queries.map((query) => askByForm<Answered | null>('query_exemplars', { query, ...range }, signal)),
-    );
-    // Several expressions may select the same series.
-    const bySeries = new Map(
-      answers.flatMap(({ data }) => data ?? []).map((each) => [JSON.stringify(each.seriesLabels), each]),
-    );
-    const all = [...bySeries.values()].flatMap(({ seriesLabels: series, exemplars }) =>
-      exemplars.map(({ labels, value, timestamp }) => ({ series, labels, timeS: timestamp, value: parseValue(value) })),
-    );
-    return {
-      exemplars: all.filter(({ value }) => Number.isFinite(value)),
-      warnings: answers.flatMap(({ warnings }) => warnings),
-    };
+    const ask = async (query: string) => ({
+      query,
+      ...(await askByForm<Answered | null>('query_exemplars', { query, ...range }, signal)),
+    });
+    const answers = await Promise.all(queries.map(ask));
+    const bySeries = new Map<string, SeriesExemplars>();
+    for (const { query, data } of answers) {
+      for (const { seriesLabels: series, exemplars: given } of data ?? []) {
+        const key = JSON.stringify(series);
+        const exemplars = given
+          .map(({ labels, value, timestamp }) => ({ labels, timeS: timestamp, value: parseValue(value) }))
+          .filter(({ value }) => Number.isFinite(value));
+        bySeries.set(key, { series, exemplars, expressions: [...(bySeries.get(key)?.expressions ?? []), query] });
+      }
+    }
+    return { found: [...bySeries.values()], warnings: answers.flatMap(({ warnings }) => warnings) };
   });
 }

@@ -1,4 +1,5 @@
-// Exemplars as diamonds on a plot.
+// What a graph needs to know of exemplars. Few graphs have any, so the code that draws them is loaded later (ui/parts/exemplars/).
+import type { ComponentChildren } from 'preact';
 import type uPlot from 'uplot';
 import type { Labels } from '../../base/series.ts';
 
@@ -8,50 +9,15 @@ export interface Exemplar {
   readonly labels: Labels;
   readonly timeS: number;
   readonly value: number;
+  /** The index of the line whose colour it has. */
+  readonly line: number;
 }
 
-const radiusPx = 4;
-/** The pointer need not hit a diamond exactly. */
-const reachPx = 8;
-
-export function drawExemplars(plot: uPlot, exemplars: readonly Exemplar[], fill: string, edge: string): void {
-  const { ctx } = plot;
-  const radius = radiusPx * devicePixelRatio;
-  // There may be 100,000, most of which would cover each other.
-  const taken = new Set<number>();
-  ctx.save();
-  Object.assign(ctx, { fillStyle: fill, strokeStyle: edge, lineWidth: devicePixelRatio });
-  ctx.setLineDash([]);
-  for (const { timeS, value } of exemplars) {
-    const [x, y] = [plot.valToPos(timeS, 'x', true), plot.valToPos(value, 'y', true)];
-    const cell = Math.round(x / radius) * 2 ** 16 + Math.round(y / radius);
-    if (taken.has(cell)) continue;
-    taken.add(cell);
-    ctx.beginPath();
-    for (const [across, down] of [
-      [1, 0],
-      [0, 1],
-      [-1, 0],
-      [0, -1],
-    ] as const)
-      ctx.lineTo(x + across * radius, y + down * radius);
-    ctx.closePath();
-    ctx.fill();
-    ctx.stroke();
-  }
-  ctx.restore();
-}
-
-export function exemplarNear(
-  plot: uPlot,
-  exemplars: readonly Exemplar[],
-  leftPx: number,
-  topPx: number,
-): Exemplar | undefined {
-  let [nearest, leastPx]: [Exemplar | undefined, number] = [undefined, reachPx];
-  for (const each of exemplars) {
-    const distancePx = Math.hypot(plot.valToPos(each.timeS, 'x') - leftPx, plot.valToPos(each.value, 'y') - topPx);
-    if (distancePx < leastPx) [nearest, leastPx] = [each, distancePx];
-  }
-  return nearest;
+/** The exemplars of the lines that are shown. */
+export interface ExemplarLayer {
+  readonly exemplars: readonly Exemplar[];
+  draw(plot: uPlot): void;
+  near(plot: uPlot, leftPx: number, topPx: number): Exemplar | undefined;
+  /** Returns nothing if the exemplar is no longer shown. */
+  describe(exemplar: Exemplar): ComponentChildren;
 }

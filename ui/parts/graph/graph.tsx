@@ -3,11 +3,10 @@ import { type ReadonlySignal, useComputed, useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type uPlot from 'uplot';
 import { shortNumber, type Unit } from '../../base/numbers.ts';
-import { selectorOf } from '../../base/series.ts';
 import { isDark, zone } from '../../base/settings.ts';
 import { formatTime } from '../../base/time.ts';
 import { SeriesName } from '../series-name.tsx';
-import type { Exemplar } from './exemplars.ts';
+import type { Exemplar, ExemplarLayer } from './exemplars.ts';
 import { type GraphLine, Legend, Swatch } from './legend.tsx';
 import { fitPlot, makePlot, plotData, type Pointed } from './plot.ts';
 import { stack } from './stack.ts';
@@ -18,7 +17,10 @@ export interface GraphProps {
   readonly lines: readonly GraphLine[];
   readonly unit?: Unit;
   readonly isStacked: boolean;
-  readonly exemplars: readonly Exemplar[];
+  /** The keys of the lines that are hidden. */
+  readonly hidden: ReadonlySet<string>;
+  readonly exemplarLayer: ExemplarLayer | undefined;
+  readonly onHide: (hidden: ReadonlySet<string>) => void;
   readonly onZoom: (fromS: number, toS: number) => void;
 }
 
@@ -29,7 +31,17 @@ function drawnOf(lines: readonly GraphLine[], isStacked: boolean, hidden: Readon
   return { layers, lines: layers?.map((layer) => layer.map((slice) => slice?.edge ?? null)) ?? values };
 }
 
-export function Graph({ label, timesS, lines, unit = '', isStacked, exemplars, onZoom }: GraphProps) {
+export function Graph({
+  label,
+  timesS,
+  lines,
+  unit = '',
+  isStacked,
+  hidden,
+  exemplarLayer,
+  onHide,
+  onZoom,
+}: GraphProps) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>();
   const zoom = useRef(onZoom);
@@ -37,14 +49,14 @@ export function Graph({ label, timesS, lines, unit = '', isStacked, exemplars, o
   const pointed = useSignal<Pointed | undefined>(undefined);
   // Changes less often, and is what every row of the legend shows.
   const pointedIndex = useComputed(() => pointed.value?.index);
-  const [hidden, setHidden] = useState<ReadonlySet<string>>(new Set());
   const identity = lines.map(({ key }) => key).join('\n');
   const data = useMemo(() => ({ timesS, ...drawnOf(lines, isStacked, hidden) }), [timesS, lines, isStacked, hidden]);
   const layers = useRef(data.layers);
   layers.current = data.layers;
-  const marks = useRef(exemplars);
-  marks.current = exemplars;
+  const marks = useRef(exemplarLayer);
+  marks.current = exemplarLayer;
   const [chosen, setChosen] = useState<Exemplar>();
+  const chosenText = chosen && exemplarLayer?.describe(chosen);
 
   useEffect(() => {
     if (!place.current) return undefined;
@@ -55,7 +67,7 @@ export function Graph({ label, timesS, lines, unit = '', isStacked, exemplars, o
       zone: zone.value,
       unit,
       layers: () => layers.current,
-      exemplars: () => marks.current,
+      exemplarLayer: () => marks.current,
       onZoom: (fromS, toS) => zoom.current(fromS, toS),
       onPoint: (point) => {
         pointed.value = point;
@@ -69,7 +81,7 @@ export function Graph({ label, timesS, lines, unit = '', isStacked, exemplars, o
       made.destroy();
     };
   }, [identity, isDark.value, zone.value, unit, isStacked]);
-  useEffect(() => plot.current?.setData(plotData(data)), [data, exemplars]);
+  useEffect(() => plot.current?.setData(plotData(data)), [data, exemplarLayer]);
   useEffect(() => {
     for (const [index, { key }] of lines.entries()) {
       const show = !hidden.has(key);
@@ -89,15 +101,15 @@ export function Graph({ label, timesS, lines, unit = '', isStacked, exemplars, o
           onKeyDown={(event) => moveCursor(event, plot.current)}
           onClickCapture={() => setChosen(pointed.peek()?.exemplar)}
         />
-        <Tip timesS={timesS} lines={lines} unit={unit} pointed={pointed} />
+        <Tip timesS={timesS} lines={lines} unit={unit} pointed={pointed} exemplarLayer={exemplarLayer} />
       </div>
       {/* Unlike the tip, it stays, so that the ID of a trace can be copied. */}
-      {chosen && exemplars.length > 0 && (
+      {chosenText && (
         <p class="graph-exemplar" role="status">
-          <ExemplarText exemplar={chosen} unit={unit} />
+          {chosenText}
         </p>
       )}
-      <Legend timesS={timesS} lines={lines} unit={unit} pointed={pointedIndex} hidden={hidden} onHide={setHidden} />
+      <Legend timesS={timesS} lines={lines} unit={unit} pointed={pointedIndex} hidden={hidden} onHide={onHide} />
     </figure>
   );
 }
@@ -107,10 +119,11 @@ interface TipProps {
   readonly lines: readonly GraphLine[];
   readonly unit: Unit;
   readonly pointed: ReadonlySignal<Pointed | undefined>;
+  readonly exemplarLayer: ExemplarLayer | undefined;
 }
 
 /** Beside the pointer: which line is next to it, and its value. */
-function Tip({ timesS, lines, unit, pointed }: TipProps) {
+function Tip({ timesS, lines, unit, pointed, exemplarLayer }: TipProps) {
   const { index = 0, line, exemplar, leftPx = 0, topPx = 0 } = pointed.value ?? {};
   const pointedLine = line === undefined ? undefined : lines[line];
   const value = pointedLine?.values[index];
@@ -118,12 +131,8 @@ function Tip({ timesS, lines, unit, pointed }: TipProps) {
     class: index > timesS.length / 2 ? 'graph-tip graph-tip-left' : 'graph-tip',
     style: { left: `${leftPx}px`, top: `${topPx}px` },
   };
-  if (exemplar)
-    return (
-      <div {...place}>
-        <ExemplarText exemplar={exemplar} unit={unit} />
-      </div>
-    );
+  const exemplarText = exemplar && exemplarLayer?.describe(exemplar);
+  if (exemplarText) return <div {...place}>{exemplarText}</div>;
   if (line === undefined || !pointedLine || typeof value !== 'number') return null;
   return (
     <div {...place}>
@@ -132,25 +141,6 @@ function Tip({ timesS, lines, unit, pointed }: TipProps) {
       <br />
       <SeriesName labels={pointedLine.labels} fallback={pointedLine.name} isInControl />
     </div>
-  );
-}
-
-function ExemplarText({
-  exemplar: { series, labels, timeS, value },
-  unit,
-}: {
-  readonly exemplar: Exemplar;
-  readonly unit: Unit;
-}) {
-  return (
-    <>
-      ◆ <strong>{shortNumber(value, unit, 6)}</strong>{' '}
-      <span class="quiet-text">{formatTime(timeS * 1000, zone.value, true)}</span>
-      <br />
-      <bdi class="series-name">{selectorOf(labels)}</bdi>
-      <br />
-      <SeriesName labels={series} isInControl />
-    </>
   );
 }
 

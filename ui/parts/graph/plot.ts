@@ -3,7 +3,7 @@ import uPlot from 'uplot';
 import { shortNumber, type Unit } from '../../base/numbers.ts';
 import type { TimeZone } from '../../base/time.ts';
 import { strokeOf } from './colours.ts';
-import { drawExemplars, type Exemplar, exemplarNear } from './exemplars.ts';
+import type { Exemplar, ExemplarLayer } from './exemplars.ts';
 import { areasOf, covers, type Layer } from './stack.ts';
 import { styleColour } from './style-colour.ts';
 
@@ -19,7 +19,7 @@ export interface PlotOptions {
   readonly unit: Unit;
   /** Of the current data; undefined unless the graph is stacked. */
   layers(): readonly Layer[] | undefined;
-  exemplars(): readonly Exemplar[];
+  exemplarLayer(): ExemplarLayer | undefined;
   onZoom(fromS: number, toS: number): void;
   onPoint(pointed: Pointed | undefined): void;
 }
@@ -77,7 +77,7 @@ function fillLayers(plot: uPlot, layers: readonly Layer[], isDark: boolean): voi
 }
 
 function valueRange(linesMin: number | null, linesMax: number | null, options: PlotOptions): uPlot.Range.MinMax {
-  const [exemplars, isStacked] = [options.exemplars(), options.layers() !== undefined];
+  const [exemplars, isStacked] = [options.exemplarLayer()?.exemplars ?? [], options.layers() !== undefined];
   const min = exemplars.reduce((least, { value }) => Math.min(least, value), linesMin ?? exemplars[0]?.value ?? 0);
   const max = exemplars.reduce((most, { value }) => Math.max(most, value), linesMax ?? min);
   // uPlot would draw zeros, such as `up == 0`, on an axis up to 100.
@@ -126,11 +126,8 @@ export function makePlot(options: PlotOptions): uPlot {
             options.onZoom(plot.posToVal(left, 'x'), plot.posToVal(left + selectedPx, 'x'));
           },
         ],
-        setCursor: [(plot) => options.onPoint(pointedIn(plot, options.layers(), options.exemplars()))],
-        draw: [
-          (plot) =>
-            drawExemplars(plot, options.exemplars(), styleColour(place, '--text'), styleColour(place, '--page')),
-        ],
+        setCursor: [(plot) => options.onPoint(pointedIn(plot, options.layers(), options.exemplarLayer()))],
+        draw: [(plot) => options.exemplarLayer()?.draw(plot)],
         drawAxes: [(plot) => fillLayers(plot, options.layers() ?? [], isDark)],
       },
     },
@@ -142,7 +139,7 @@ export function makePlot(options: PlotOptions): uPlot {
 function pointedIn(
   plot: uPlot,
   layers: readonly Layer[] | undefined,
-  exemplars: readonly Exemplar[],
+  exemplarLayer: ExemplarLayer | undefined,
 ): Pointed | undefined {
   const { left = -1, top = 0, idx: index } = plot.cursor;
   if (left < 0 || typeof index !== 'number') return undefined;
@@ -162,7 +159,7 @@ function pointedIn(
   return {
     index,
     line,
-    exemplar: exemplarNear(plot, exemplars, left, top),
+    exemplar: exemplarLayer?.near(plot, left, top),
     leftPx: offsetLeft + left,
     topPx: offsetTop + top,
   };

@@ -1,24 +1,22 @@
 // PromQL expressions over time, all in one graph: for the page of queries, and for every page that shows how something went.
 import type { ComponentChildren } from 'preact';
-import { useMemo } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import type { Unit } from '../../base/numbers.ts';
 import { parseValue, selectorOf, type Series } from '../../base/series.ts';
 import { timesOf, type TimeWindow } from '../../base/time-window.ts';
 import { formatDuration } from '../../base/time.ts';
-import type { Exemplar } from '../graph/exemplars.ts';
+import type { ExemplarLayer } from '../graph/exemplars.ts';
 import { Graph } from '../graph/graph.tsx';
 import type { GraphLine } from '../graph/legend.tsx';
 import { loadedComponent } from '../loaded-component.tsx';
-import { Annotations, FailureNotice, Notice } from '../notice.tsx';
-import { useExemplarRun } from './exemplar-run.ts';
+import { Notice } from '../notice.tsx';
 import { countOf, Result } from './result.tsx';
 import { type RangeAsked, useRangeRun } from './range-run.ts';
 import { type Run, samplesOf, seriesCount } from './runs.ts';
 
 /** Of one expression: beyond, lines can't be told apart, and drawing takes seconds. */
 const linesMax = 500;
-const noExemplars: readonly Exemplar[] = [];
-const ExemplarList = loadedComponent(async () => ({ default: (await import('../../loaded-later.ts')).ExemplarList }));
+const Exemplars = loadedComponent(async () => ({ default: (await import('../../loaded-later.ts')).Exemplars }));
 
 export interface QueryGraphProps extends RangeAsked {
   readonly unit?: Unit;
@@ -76,8 +74,8 @@ interface LinesProps {
 const stepsShownMin = 15;
 
 function Lines({ run, unit, isStacked, showsExemplars, startsWithData, onZoom }: LinesProps) {
-  const { value: found, error } = useExemplarRun(run, showsExemplars);
-  const exemplars = found?.exemplars ?? noExemplars;
+  const [hidden, setHidden] = useState<ReadonlySet<string>>(new Set());
+  const [exemplarLayer, setExemplarLayer] = useState<ExemplarLayer>();
   const { timesS, lines } = useMemo(() => {
     const all = { timesS: timesOf(run.frame), lines: linesOf(run) };
     if (!startsWithData) return all;
@@ -103,12 +101,12 @@ function Lines({ run, unit, isStacked, showsExemplars, startsWithData, onZoom }:
         lines={lines}
         unit={unit}
         isStacked={isStacked}
-        exemplars={exemplars}
+        hidden={hidden}
+        exemplarLayer={exemplarLayer}
+        onHide={setHidden}
         onZoom={onZoom}
       />
-      {error && <FailureNotice failure={error} />}
-      {found && <Annotations warnings={found.warnings} infos={[]} />}
-      {found && <ExemplarList exemplars={exemplars} />}
+      {showsExemplars && <Exemplars run={run} lines={lines} hidden={hidden} unit={unit} onLayer={setExemplarLayer} />}
     </>
   );
 }
