@@ -115,6 +115,7 @@ export const gateFiles = [
   'test/operator/node.long.test.ts',
   'test/interface/sign-on.long.test.ts',
   'test/sign-on/login.long.test.ts',
+  'test/sign-on/providers.long.test.ts',
   'test/sign-on/restricted.long.test.ts',
   'test/tenants/isolation.long.test.ts',
   'test/tenants/node.long.test.ts',

@@ -1,4 +1,4 @@
-// The log-in page: plain HTML that needs no script and no other file. Text from a request or a provider appears only escaped.
+// The log-in page: plain HTML in one file, which also works without its script. Text from a request or a provider appears only escaped.
 import { matchersOf, type Permitted } from '../model/index.ts';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import { ApiError, errorAnswer, successAnswer, toApiError } from './errors.ts';
@@ -10,8 +10,8 @@ export interface ProviderLogIn {
   /** The folder of the log-in page, as the provider knows it. */
   readonly siteUrl: URL;
   begin(to: string): Promise<{ readonly location: string; readonly cookies: readonly string[] }>;
-  /** `request` is that of the callback. */
-  end(request: HttpRequest): Promise<{ readonly to: string; readonly cookies: readonly string[] }>;
+  /** `request` is that of the callback. `to` is undefined if it was too long for a cookie. */
+  end(request: HttpRequest): Promise<{ readonly to: string | undefined; readonly cookies: readonly string[] }>;
 }
 
 interface LoggedIn {
@@ -27,10 +27,10 @@ export interface LogInControl {
   hasPasswords(): boolean;
   /** Undefined unless browsers can log in at a provider. */
   provider(): ProviderLogIn | undefined;
-  /** Returns the cookie to set. Undefined: the name or the password is wrong. */
-  logIn(user: string, password: string): Promise<string | undefined>;
-  /** Returns the cookie to set. */
-  logOut(): string;
+  /** Returns the cookies to set. Undefined: the name or the password is wrong. */
+  logIn(user: string, password: string, request: HttpRequest): Promise<readonly string[] | undefined>;
+  /** Returns the cookies to set. */
+  logOut(request: HttpRequest): Promise<readonly string[]>;
   /** The reason to refuse a request from a page of another origin. Undefined: it is accepted. */
   originRefusal(request: HttpRequest): string | undefined;
   /** Whether the browser has logged in before, in a cluster whose nodes do not accept each other's sessions. */
@@ -45,17 +45,33 @@ export const noLogIn: LogInControl = {
   hasPasswords: () => false,
   provider: () => undefined,
   logIn: async () => undefined,
-  logOut: () => '',
+  logOut: async () => [],
   originRefusal: () => undefined,
   hasUnsharedSession: () => false,
   identify: async () => undefined,
 };
 
+/**
+ * Keeps the wanted address through the provider. Only the browser knows its fragment, and only the tab's storage has room for a long one.
+ * The page's policy names the SHA-256 of this text.
+ */
+const script = `
+const link = document.links[0];
+if (link.dataset.wanted) {
+  const url = new URL(link.href);
+  url.searchParams.set('to', (url.searchParams.get('to') ?? '') + location.hash);
+  link.href = url;
+  link.onclick = () => sessionStorage.setItem('timbala-wanted', link.dataset.wanted + location.hash);
+} else if (sessionStorage.getItem('timbala-wanted')) location.replace(sessionStorage.getItem('timbala-wanted'));
+`;
+const scriptHash = '0AQmOKNLQ2Zjb/rTFV9cdx7YqtxiiDSsYucQD8FWqaQ=';
+
 const pageHeaders = {
   'content-type': 'text/html; charset=utf-8',
   'cache-control': 'no-store',
   'content-security-policy':
-    "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
+    `default-src 'none'; script-src 'sha256-${scriptHash}'; style-src 'unsafe-inline'; ` +
+    "form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
   'referrer-policy': 'same-origin',
   'x-content-type-options': 'nosniff',
 };
@@ -114,15 +130,26 @@ function pageAnswer(control: LogInControl, status: number, { to, message, isElse
   const query = to === '' ? '' : escaped(`?${new URLSearchParams({ to })}`);
   const link =
     provider &&
-    `<a href="${escaped(provider.siteUrl.href)}oidc-login${query}">Log in with ${escaped(provider.name)}</a>`;
+    `<a href="${escaped(provider.siteUrl.href)}oidc-login${query}" data-wanted="${escaped(locationOf(to))}">` +
+      `Log in with ${escaped(provider.name)}</a>`;
   const form = `<form method="post"${isElsewhere ? ` action="login${query}"` : ''}>
 <label>Name <input name="user" autocomplete="username" autocapitalize="none" spellcheck="false" required autofocus></label>
 <label>Password <input name="password" type="password" autocomplete="current-password" required></label>
 <button>Log in</button>
 </form>`;
-  const parts = [message && `<p role="alert">${message}</p>`, link, (!provider || control.hasPasswords()) && form];
+  const parts = [
+    message && `<p role="alert">${message}</p>`,
+    link,
+    (!provider || control.hasPasswords()) && form,
+    link && `<script>${script}</script>`,
+  ];
   return { status, headers: pageHeaders, body: page(parts.filter(Boolean).join('\n')) };
 }
+
+const lostAddressPage =
+  page(`<p role="alert">You are logged in, but the address was too long to keep. Open your link again.</p>
+<a href="./">Go to the start page</a>
+<script>${script}</script>`);
 
 const wrongText = 'The name or the password is wrong.';
 const unsharedText =
@@ -150,43 +177,50 @@ export function logInHandler(control: LogInControl): HttpHandler {
     const refused = control.originRefusal(request);
     if (refused !== undefined) throw new ApiError('forbidden', refused);
     const form = await readChangeParameters(request, { once: ['user', 'password', 'to'] });
-    const cookie = await control.logIn(form.get('user'), form.get('password'));
-    if (cookie === undefined) return pageAnswer(control, 401, { to: form.get('to'), message: wrongText });
-    return { status: 303, headers: { location: locationOf(form.get('to')), 'set-cookie': cookie } };
+    const cookies = await control.logIn(form.get('user'), form.get('password'), request);
+    if (cookies === undefined) return pageAnswer(control, 401, { to: form.get('to'), message: wrongText });
+    return { status: 303, headers: { location: locationOf(form.get('to')) }, cookies };
   };
 }
 
 /** A failure shows its reason, and never redirects: the provider would send the browser straight back. */
 export function providerLogInHandlers(control: LogInControl): Readonly<Record<'begin' | 'end', HttpHandler>> {
   const handlerOf =
-    (step: (provider: ProviderLogIn, request: HttpRequest) => ReturnType<ProviderLogIn['begin']>): HttpHandler =>
+    (step: (provider: ProviderLogIn, request: HttpRequest) => Promise<HttpAnswer>): HttpHandler =>
     async (request) => {
       const provider = control.provider();
       if (!provider)
         throw new ApiError('not_found', 'LOG_IN_REFUSED: the web configuration file has no timbala.oidc.login');
       try {
-        const { location, cookies } = await step(provider, request);
-        return { status: 303, headers: { location, 'cache-control': 'no-store' }, cookies };
+        return await step(provider, request);
       } catch (error) {
         const { status, message } = toApiError(error);
         return pageAnswer(control, status, { to: wantedPage(request), message: escaped(message), isElsewhere: true });
       }
     };
+  const redirect = (location: string): HttpAnswer => ({
+    status: 303,
+    headers: { location, 'cache-control': 'no-store' },
+  });
   return {
-    begin: handlerOf((provider, request) => provider.begin(wantedPage(request))),
+    begin: handlerOf(async (provider, request) => {
+      const { location, cookies } = await provider.begin(wantedPage(request));
+      return { ...redirect(location), cookies };
+    }),
     end: handlerOf(async (provider, request) => {
       const { to, cookies } = await provider.end(request);
-      return { location: locationOf(to), cookies };
+      if (to === undefined) return { status: 200, headers: pageHeaders, body: lostAddressPage, cookies };
+      return { ...redirect(locationOf(to)), cookies };
     }),
   };
 }
 
 export function logOutHandler(control: LogInControl): HttpHandler {
-  return (request): HttpAnswer => {
+  return async (request): Promise<HttpAnswer> => {
     if (!control.isOn()) return { status: 303, headers: { location: locationOf('') } };
     const refused = control.originRefusal(request);
     if (refused !== undefined) return errorAnswer(new ApiError('forbidden', refused));
-    return { status: 303, headers: { location: './login', 'set-cookie': control.logOut() } };
+    return { status: 303, headers: { location: './login' }, cookies: await control.logOut(request) };
   };
 }
 

@@ -1,46 +1,51 @@
 // The node to which a `timbala` command connects: its URL, log-in and certificates, and why a request to it has failed. No proxy is taken.
 import { isBug, receivedCode, TimbalaError } from '../base/index.ts';
 import { networkReason, type OutgoingRequest, readTextSync, readTlsFiles, requestHttp } from '../node/index.ts';
-import { httpAddressVariable, tlsVariables } from './command-options.ts';
+import { httpAddressVariable, tlsVariables, tokenVariables } from './command-options.ts';
+import { type Credentials, credentialsOf } from './credentials.ts';
 
 export interface AskedNode {
   /** Without user and password. */
   readonly url: string;
   readonly host: string;
+  readonly credentials?: Credentials | undefined;
   readonly headers: Readonly<Record<string, string>>;
   readonly tls: OutgoingRequest['tls'];
 }
 
-/** Throws CLUSTER_NOT_REACHED if the address is invalid, or a file for TLS is unfit. */
+/** Throws CLUSTER_NOT_REACHED if the address is invalid, or a token or a file for TLS is unfit. */
 export function nodeAt(address: string): AskedNode {
   const text = /^https?:\/\//i.test(address) ? address : `http://${address}`;
   let url: URL;
-  let credentials: string;
+  let pair: string;
   try {
     url = new URL(text);
-    credentials = [url.username, url.password].map(decodeURIComponent).join(':');
+    pair = [url.username, url.password].map(decodeURIComponent).join(':');
   } catch {
     const what =
       'the address of the node is neither HOST:PORT nor a URL; in a URL, write @, /, : and % of a password as %40, %2F, %3A and %25';
     throw new TimbalaError('CLUSTER_NOT_REACHED', what);
   }
-  const encoded = Buffer.from(credentials).toString('base64');
-  const headers = credentials === ':' ? {} : { authorization: `Basic ${encoded}` };
+  const credentials = credentialsOf(url, pair, process.env);
   // The address wins, because the two nodes of a comparison may need different files.
   const fileOf = (name: keyof typeof tlsVariables): string | undefined =>
     url.searchParams.get(name) ?? process.env[tlsVariables[name]];
   const files = { caFile: fileOf('ca_file'), certFile: fileOf('cert_file'), keyFile: fileOf('key_file') };
   const tls = url.protocol === 'https:' ? readTlsFiles(files, 'CLUSTER_NOT_REACHED', readTextSync) : undefined;
-  return { url: `${url.origin}${url.pathname.replace(/\/$/, '')}`, host: url.host, headers, tls };
+  return { url: `${url.origin}${url.pathname.replace(/\/$/, '')}`, host: url.host, credentials, headers: {}, tls };
 }
 
 /** As `requestHttp`, with the log-in and the certificates for this node. `path` begins with a slash. */
-export function requestNode(
-  { url, headers, tls }: AskedNode,
+export async function requestNode(
+  { url, credentials, headers, tls }: AskedNode,
   path: string,
   request: OutgoingRequest = {},
 ): Promise<Response> {
-  return requestHttp(url + path, { ...request, headers: { ...headers, ...request.headers }, tls });
+  return requestHttp(url + path, {
+    ...request,
+    headers: { ...(credentials && { authorization: credentials.authorization() }), ...headers, ...request.headers },
+    tls,
+  });
 }
 
 export interface NodeAnswer extends Pick<Response, 'ok' | 'status' | 'headers'> {
@@ -119,15 +124,21 @@ export function connectionFailure(error: unknown): RequestFailure {
 export const logInOf = ({ url }: AskedNode): string =>
   `${httpAddressVariable}=${url.replace('://', '://NAME:PASSWORD@')}`;
 
+const orToken = `; or put a token into ${tokenVariables.text} or ${tokenVariables.file}`;
+
 /** Explains an answer with an error. `role`: the one that the request needs. */
 export function answerFailure(node: AskedNode, status: number, body: string, role: string): RequestFailure {
   const reason = `${status} ${errorIn(body)}`.trim();
   const logIn = logInOf(node);
+  const { kind, source } = node.credentials ?? {};
   if (status === 401) {
-    const what = 'authorization' in node.headers ? 'correct the name and the password in' : 'to log in, set';
-    return { reason, remedy: `${what} ${logIn}, and leave out --http-addr` };
+    if (kind === 'token') return { reason, remedy: `correct or renew the token in ${source}` };
+    if (kind === 'password')
+      return { reason, remedy: `correct the name and the password in ${logIn}, and leave out --http-addr` };
+    return { reason, remedy: `to log in, set ${logIn}, and leave out --http-addr${orToken}` };
   }
   if (/^40[03] (?:TENANT|OPERATOR)_/.test(reason)) return { reason, remedy: 'see docs/operating/tenants.md' };
+  if (status === 403 && kind === 'token') return { reason, remedy: `put a token with the role ${role} into ${source}` };
   if (status === 403) return { reason, remedy: `log in as a user with the role ${role}: ${logIn}` };
   return { reason, remedy: undefined };
 }

@@ -100,7 +100,7 @@ const documents: OptionTable = {
 const ends =
   'A and B are each HOST:PORT or the URL of a running node, which stands for its cluster, or a backup location: s3://BUCKET/PREFIX\n' +
   'or a directory, with #NAME for an older backup. env:VARIABLE keeps a URL with a password off the command line.\n' +
-  'If a node requires a client certificate, end its URL with ?cert_file=FILE&key_file=FILE.';
+  'If a node requires a client certificate, end its URL with ?cert_file=FILE&key_file=FILE. For a token, add token_file=FILE.';
 
 const syntaxes: Readonly<Record<string, Syntax>> = {
   backup: {

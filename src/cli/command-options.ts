@@ -12,6 +12,9 @@ export type OptionTable = Readonly<Record<string, readonly [placeholder: string,
  */
 export const httpAddressVariable = 'TIMBALA_HTTP_ADDR';
 
+/** A bearer token, in place of a name and a password in the address. */
+export const tokenVariables = { text: 'TIMBALA_TOKEN', file: 'TIMBALA_TOKEN_FILE' } as const;
+
 /** The files for a node with HTTPS, by the parameters of its address that replace them. */
 export const tlsVariables = {
   ca_file: 'TIMBALA_NODE_CA_FILE',
@@ -21,7 +24,8 @@ export const tlsVariables = {
 
 export const httpAddressOption: OptionTable[string] = [
   'HOST:PORT',
-  `the running node, by default localhost:9080. To authenticate, set ${httpAddressVariable}=https://NAME:PASSWORD@HOST:PORT instead.\n` +
+  `the running node, by default localhost:9080. To authenticate, set ${httpAddressVariable}=https://NAME:PASSWORD@HOST:PORT instead,\n` +
+    `      or a token in ${tokenVariables.text} or ${tokenVariables.file}.\n` +
     `      If it requires a client certificate, set ${tlsVariables.cert_file} and ${tlsVariables.key_file}`,
 ];
 

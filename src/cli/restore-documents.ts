@@ -115,12 +115,12 @@ const shellWord = (word: string): string =>
 function leftOutText(leftOut: ReadonlyMap<string, string>, command: TransferAction, origin: SpanOrigin): string {
   const lines = [...leftOut].slice(0, namesShownMax).map(([name, why]) => `Left out the setting ${name}: ${why}.`);
   if (leftOut.size > namesShownMax) lines.push(`Left out ${count(leftOut.size - namesShownMax, 'more setting')}.`);
-  const { url, headers } = nodeAt(command.httpAddress);
+  const { url, credentials } = nodeAt(command.httpAddress);
   const words = [
     ...(typeof command.origin === 'string' ? [] : objectArguments('from', command.origin.place)),
     ...(origin instanceof SavedOrigin ? [`--backup=${origin.list.name}`] : []),
     // An address with a password is in a variable, or must not be shown.
-    ...('authorization' in headers ? [] : [`--http-addr=${url}${/\?.*/.exec(command.httpAddress)?.[0] ?? ''}`]),
+    ...(credentials?.kind === 'password' ? [] : [`--http-addr=${url}${/\?.*/.exec(command.httpAddress)?.[0] ?? ''}`]),
     `--document=${leftOut.has(limitsName) ? limitsName : leftOut.keys().next().value}`,
   ];
   lines.push(

@@ -323,6 +323,7 @@ export class NodeServices {
       threads: ports.threads,
       forStorage: ({ moves }) => ({ backups: this.backups.schedule, bucket: this.bucket.shown(moves) }),
       seriesProblems: ({ tenants, seesNodes }) => this.limits.series.problems(tenants, seesNodes),
+      accessHealth: async () => progress.front?.accessHealth(),
       condition: () => ({
         isReady: this.isReady,
         member: this.#member,

@@ -14,6 +14,8 @@ export type ConfigTaker<Config> = (config: Config, isAsked: boolean) => unknown;
 export interface WatchedFile<Config> {
   /** As it was first read. */
   readonly config: Config;
+  /** Why the files as they are now are not in force. Undefined if they are, or have not been tried yet. */
+  readonly mistake: unknown;
   /** `isPending`: `config` is offered too. */
   watch(take: ConfigTaker<Config>, isPending?: boolean): void;
   /** Reads the files and offers them, whether they have changed or not. Rejects with their mistake. */
@@ -47,12 +49,12 @@ export const openWatchedFile = <Config>(options: FileWatch<Config>): Promise<Wat
 
 class Watcher<Config> implements WatchedFile<Config> {
   config!: Config;
+  mistake: unknown;
   readonly #options: FileWatch<Config>;
   /** By the call. */
   readonly #inputs = new Map<string, Input>();
   #take: ConfigTaker<Config> | undefined;
   #pending: { readonly config: Config } | undefined;
-  #complaint = '';
   #turns: Promise<unknown> = Promise.resolve();
   #timer: Timer | undefined;
 
@@ -138,7 +140,7 @@ class Watcher<Config> implements WatchedFile<Config> {
   async #offer(isAsked: boolean): Promise<void> {
     if (!this.#pending || !this.#take || (await this.#take(this.#pending.config, isAsked)) === 'later') return;
     this.#pending = undefined;
-    this.#complaint = '';
+    this.mistake = undefined;
   }
 
   #inTurn(work: () => Promise<void>): Promise<void> {
@@ -146,8 +148,8 @@ class Watcher<Config> implements WatchedFile<Config> {
     const done = this.#turns.then(work);
     this.#turns = done.catch((error: unknown) => {
       reportIfBug(error);
-      const [reason, before] = [errorMessage(error), this.#complaint];
-      this.#complaint = reason;
+      const [reason, before] = [errorMessage(error), this.mistake && errorMessage(this.mistake)];
+      this.mistake = error;
       if (isLasting?.(error)) this.#pending = undefined;
       if (reason !== before) onMistake({ reason, consequence: 'the previous configuration stays in effect' });
     });

@@ -60,7 +60,7 @@ test('two tabs log in at once, and a restricted user sees only their series and 
 
   const watched = await WatchedPage.open(browser, `${site}graph?g0.expr=sum(orders)%2B1&g0.tab=1`);
   const [first, second] = [watched.page, await watched.page.context().newPage()];
-  await second.goto(`${site}cardinality`);
+  await second.goto(`${site}cardinality#somewhere`);
   await watched.takeScreenshots('sign-on-log-in');
   const begin = (page: Page): Promise<void> => page.getByRole('link', { name: 'Log in with 127.0.0.1' }).click();
   const enter = async (page: Page, account: string): Promise<void> => {
@@ -70,6 +70,7 @@ test('two tabs log in at once, and a restricted user sees only their series and 
   for (const page of [first, second]) await begin(page);
   await enter(second, 'shop');
   await second.getByText('1 series').waitFor();
+  assert.equal(new URL(second.url()).hash, '#somewhere');
   await enter(first, 'shop');
   await first.getByRole('cell', { name: '42', exact: true }).waitFor();
   assert.equal(await second.getByRole('button', { name: 'Delete' }).count(), 0);
@@ -89,6 +90,18 @@ test('two tabs log in at once, and a restricted user sees only their series and 
   await first.getByText('You may read only some series').waitFor();
   await watched.takeScreenshots('sign-on-closed-page');
   assert.deepEqual(refused, []);
+
+  const paths = (await first.context().cookies())
+    .filter(({ name }) => name.startsWith('timbala-session'))
+    .map(({ path }) => path);
+  assert.deepEqual(paths, ['/store']);
+
+  // This address is too long for a cookie.
+  await first.context().clearCookies();
+  await first.goto(`${site}query?g0.expr=orders%2B900${'%20'.repeat(900)}&g0.tab=table`);
+  await begin(first);
+  await enter(first, 'shop');
+  await first.getByRole('cell', { name: '941', exact: true }).waitFor();
 
   // A browser drops the cookie when the login expires.
   await first.goto(`${site}query?g0.expr=orders&g0.tab=table`);

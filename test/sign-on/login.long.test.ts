@@ -1,80 +1,13 @@
-// Every way in which a login at the provider must fail, with the requests that a browser would send.
+// Every way in which a login at the provider must fail, and what becomes of open logins when the file changes.
 import assert from 'node:assert/strict';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { decodeJwt, decodeProtectedHeader, generateKeyPair, SignJWT } from 'jose';
-import { hourMs, minuteMs } from '../../src/base/index.ts';
+import { hourMs, minuteMs, present } from '../../src/base/index.ts';
 import { SystemClock } from '../../src/node/index.ts';
 import { startTestNode, until } from '../fixtures/server/node.ts';
-import { Scratch } from '../rules/support.ts';
 import { freeAddress } from '../support/ports.ts';
-import { clientSecret, TestProvider } from './provider.ts';
-
-const [scratch, address] = [new Scratch(), await freeAddress()];
-const site = `http://${address}/metrics-store/`;
-const provider = await TestProvider.start(`${site}oidc-callback`);
-const login = { client_id: 'browser', client_secret: clientSecret };
-const writeFile = (oidc: object = {}, top: object = {}): string =>
-  scratch.write('web.yml', { ...top, timbala: { oidc: provider.settings({ login, ...oidc }) } });
-const { node, log } = await startTestNode(undefined, {
-  'http-bind-addr': address,
-  'web-external-url': site,
-  'web-config-file': writeFile(),
-});
-after(() => Promise.all([node.close(), provider.stop()]));
-
-async function withFile(work: () => Promise<void>, ...changes: Parameters<typeof writeFile>): Promise<void> {
-  const reload = (...given: typeof changes): Promise<void> => (writeFile(...given), node.reload());
-  await reload(...changes);
-  await work().finally(reload);
-}
-
-class Browser {
-  readonly cookies = new Map<string, string>();
-
-  async open(url: string | URL, init: RequestInit = {}): Promise<Response> {
-    const cookie = Array.from(this.cookies, (pair) => pair.join('=')).join('; ');
-    const response = await fetch(url, { ...init, headers: { cookie }, redirect: 'manual' });
-    for (const line of response.headers.getSetCookie()) {
-      const [, name = '', value = ''] = /^(.*?)=([^;]*)/.exec(line) ?? [];
-      if (value === '') this.cookies.delete(name);
-      else this.cookies.set(name, value);
-    }
-    return response;
-  }
-
-  /** Logs in at the provider, and returns the URL of the callback. `changed`: parameters of the request to the provider. */
-  async untilCallback(account = 'shop', to = 'query', changed: Record<string, string> = {}): Promise<URL> {
-    let url = new URL(`${site}oidc-login?${new URLSearchParams({ to })}`);
-    while (!url.href.startsWith(`${site}oidc-callback`)) {
-      if (url.pathname === '/auth')
-        for (const [name, value] of Object.entries(changed)) url.searchParams.set(name, value);
-      const response = await this.open(
-        url,
-        url.pathname.startsWith('/interaction/') ? { method: 'POST', body: `account=${account}` } : {},
-      );
-      url = new URL(response.headers.get('location') ?? assert.fail(await response.text()), url);
-    }
-    return url;
-  }
-
-  async user(): Promise<string> {
-    const response = await this.open(`${site}api/v1/status/user`);
-    return `${response.status} ${await response.text()}`;
-  }
-
-  async assertFails(callback: URL, expected: RegExp): Promise<void> {
-    const response = await this.open(callback);
-    assert.equal(response.headers.get('location'), null);
-    assert.match(`${response.status} ${/role="alert">(.*)<\/p>/.exec(await response.text())?.[1]}`, expected);
-    assert.ok(!this.cookies.has('timbala-session'));
-  }
-}
-
-async function loggedIn(account = 'shop'): Promise<Browser> {
-  const browser = new Browser();
-  assert.equal((await browser.open(await browser.untilCallback(account))).status, 303);
-  return browser;
-}
+import { testRandom, testSeed } from '../support/seeds.ts';
+import { Browser, log, loggedIn, login, node, provider, site, withFile, writeFile } from './site.ts';
 
 test('a login returns to its page, and to no other site or folder', async () => {
   const returns = {
@@ -84,7 +17,6 @@ test('a login returns to its page, and to no other site or folder', async () => 
     '../other': site,
     'docs/%2E%2e\\..\\other': site,
     '.\t./other': `${site}.%09./other`,
-    [`query?${'a'.repeat(4000)}`]: site,
   };
   for (const [to, expected] of Object.entries(returns)) {
     const browser = new Browser();
@@ -93,7 +25,7 @@ test('a login returns to its page, and to no other site or folder', async () => 
     assert.equal(new URL(response.headers.get('location') ?? '', callback).href, expected);
     assert.deepEqual(
       [...browser.cookies.keys()].filter((name) => name.startsWith('timbala')),
-      ['timbala-session'],
+      [browser.sessionName],
     );
     assert.match(await browser.user(), /^200 .*"name":"oidc:shop".*"displayName":"Head of shop".*namespace/);
   }
@@ -171,25 +103,96 @@ test('an attempt ends after ten minutes, and a login after eight hours', async (
 
 test('a cookie that was changed, or is of another kind, is no login', async () => {
   const [browser, admin] = [await loggedIn(), await loggedIn('platform')];
-  const [own, other] = [browser, admin].map(({ cookies }) => cookies.get('timbala-session')?.split('.'));
+  const [own, other] = [browser, admin].map(({ cookies, sessionName = '' }) => cookies.get(sessionName)?.split('.'));
   await browser.untilCallback();
   const [, attempt = ''] = [...browser.cookies].find(([name]) => name.startsWith('timbala-attempt')) ?? assert.fail();
   for (const value of [`${other?.[0]}.${own?.[1]}`, attempt]) {
-    browser.cookies.set('timbala-session', value);
+    browser.cookies.set(present(browser.sessionName, 'a session'), value);
     assert.match(await browser.user(), /^401/);
   }
 });
 
 test('permissions come from the current file', async () => {
   const browser = await loggedIn();
-  const grants = [{ claims: { groups: 'shop' }, roles: ['read'], series: ['{job="node"}'] }];
+  const { grants: usual } = provider.settings() as { grants: object[] };
+  const grants = usual.with(1, { claims: { groups: 'shop' }, roles: ['read'], series: ['{job="node"}'] });
   await withFile(async () => assert.match(await browser.user(), /^200 .*"series":\["\{job=/), { grants });
-  await withFile(async () => assert.match(await browser.user(), /^403 .*GRANT_MISSING/), {
+  await withFile(async () => assert.match(await browser.user(), /^401/), {
     grants: [{ claims: { groups: 'other' }, roles: ['admin'] }],
   });
-  await withFile(async () => assert.match(await browser.user(), /^401/), { login: undefined });
+  for (const changed of [
+    undefined,
+    { ...login, scopes: ['profile', 'email', 'groups'] },
+    { ...login, client_id: 'other' },
+  ])
+    await withFile(async () => assert.match(await browser.user(), /^401/), { login: changed });
   await withFile(async () => assert.match(await browser.user(), /^401/), { issuer: `${provider.issuer}/other` });
   assert.match(await browser.user(), /^200 .*namespace/);
+});
+
+test('an edit of a narrow grant does not hand its open logins to the next grant', async () => {
+  const grantsFor = (groups: string) => [
+    { claims: { groups }, roles: ['read'], series: ['{namespace="shop"}'] },
+    { claims: { groups: 'engineering' }, roles: ['admin'] },
+  ];
+  await withFile(
+    async () => {
+      const browser = await loggedIn('engineering,guests,shop-guests');
+      assert.match(await browser.user(), /^200 .*namespace/);
+      await withFile(async () => assert.match(await browser.user(), /^401/), { grants: grantsFor('shop-guests') });
+    },
+    { grants: grantsFor('guests') },
+  );
+});
+
+test('while grants are edited, reordered, added and removed, an open login has what a new one gets, or nothing', async (t) => {
+  const random = testRandom();
+  const pick = <Item>(items: readonly Item[]): Item => items[random.below(items.length)] as Item;
+  const groups = ['a', 'b', 'c', 'd'];
+  const newClaims = () => (random.below(5) === 0 ? { groups: pick(groups), sub: 'a,b,c' } : { groups: pick(groups) });
+  const newRights = () =>
+    pick([
+      { roles: ['admin'] },
+      { roles: ['read'] },
+      { roles: ['read', 'rules'], tenants: [pick(groups)] },
+      { roles: ['read'], series: [`{team="${pick(groups)}"}`] },
+    ]);
+  const newGrant = () => ({ claims: newClaims(), ...newRights() });
+  const grants = Array.from({ length: 3 }, newGrant);
+  const edits: readonly ((at: number) => unknown)[] = [
+    (at) => grants.splice(at, 0, newGrant()),
+    (at) => grants.length > 2 && grants.splice(at, 1),
+    (at) => grants.splice(random.below(grants.length), 0, ...grants.splice(at, 1)),
+    (at) => (grants[at] = { ...present(grants[at], 'a grant'), claims: newClaims() }),
+    (at) => (grants[at] = { claims: present(grants[at], 'a grant').claims, ...newRights() }),
+  ];
+  const open = new Map(['a,b,c', 'b,d', 'a,c,d'].map((account): [string, Browser[]] => [account, []]));
+  const counts = { kept: 0, ended: 0 };
+  t.after(() => withFile(async () => {}));
+  for (let step = 0; step < 30; step++) {
+    pick(edits)(random.below(grants.length));
+    writeFile({ grants });
+    await node.reload();
+    for (const [account, browsers] of open) {
+      const fresh = new Browser();
+      await fresh.open(await fresh.untilCallback(account));
+      const expected = await fresh.user();
+      for (const found of await Promise.all(browsers.map((browser) => browser.user()))) {
+        if (!found.startsWith('401')) assert.equal(found, expected, `seed ${testSeed}, step ${step}`);
+        counts[found.startsWith('401') ? 'ended' : 'kept']++;
+      }
+      if (fresh.sessionName) browsers.push(fresh);
+    }
+  }
+  t.diagnostic(JSON.stringify(counts));
+  assert.ok(counts.kept > 0 && counts.ended > 0);
+});
+
+test('an address that is too long for a cookie is not lost in silence', async () => {
+  const browser = new Browser();
+  const response = await browser.open(await browser.untilCallback('shop', `query?${'a'.repeat(4000)}`));
+  assert.match(await response.text(), /the address was too long to keep/);
+  assert.match(await browser.user(), /^200/);
 });
 
 test('a wrong secret, an outage and overload each show their reason', async (t) => {

@@ -56,7 +56,7 @@ test('config check knows a web configuration file', () => {
   };
   assert.match(check(webConfig), /^0 .*a file for --web-config-file, with 1 user, 8 tokens, 0 grants/);
   assert.match(
-    check({ timbala: { oidc: { issuer: 'https://id.example', audiences: [] } } }),
+    check({ timbala: { oidc: { issuer: 'https://id.example', audiences: '' } } }),
     /^[12] .*line 5: timbala\.oidc\.audiences: is empty/,
   );
 });

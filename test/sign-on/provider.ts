@@ -1,4 +1,5 @@
-// A real OpenID Connect provider on loopback. Any name logs in without a password, and is a member of the group of that name.
+// A real OpenID Connect provider on loopback. Any name logs in without a password, and is a member of the groups that it lists
+// with commas. As OpenID Connect says, the groups are only at UserInfo.
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -20,6 +21,8 @@ export class TestProvider {
   issuedCount = 0;
   /** May change the response of the token endpoint, or delay it. */
   onTokens: ((body: Record<string, string>) => unknown) | undefined;
+  /** May respond in its place, and then returns true. */
+  intercept: ((request: IncomingMessage, response: ServerResponse) => unknown) | undefined;
   readonly #callbackUrl: string;
   readonly #server = createServer((request, response) => void this.#serve(request, response));
   #keys = [newKey('key-0')];
@@ -74,6 +77,7 @@ export class TestProvider {
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (await this.intercept?.(request, response)) return;
     if (!request.url?.startsWith('/interaction/')) return this.#provider.callback()(request, response);
     if (request.method === 'GET')
       return void response
@@ -95,10 +99,9 @@ export class TestProvider {
       ],
       pkce: { required: () => true },
       claims: { profile: ['preferred_username', 'groups'], email: ['email'] },
-      conformIdTokenClaims: false,
       findAccount: (_, accountId) => ({
         accountId,
-        claims: () => ({ sub: accountId, preferred_username: `Head of ${accountId}`, groups: [accountId] }),
+        claims: () => ({ sub: accountId, preferred_username: `Head of ${accountId}`, groups: accountId.split(',') }),
       }),
       // Nobody is asked for consent.
       async loadExistingGrant({ oidc }) {

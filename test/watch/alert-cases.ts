@@ -51,6 +51,16 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
     bad: { timbala_config_valid: '0' },
     good: { timbala_config_valid: '1' },
   },
+  TimbalaWebConfigInvalid: {
+    labels: { instance },
+    bad: { timbala_web_config_valid: '0' },
+    good: { timbala_web_config_valid: '1' },
+  },
+  TimbalaSignOnFailing: {
+    labels: { instance },
+    bad: { timbala_oidc_provider_up: '0' },
+    good: { timbala_oidc_provider_up: '1' },
+  },
   TimbalaOperatorObjectRejected: {
     labels: { kind: 'Probe', object: 'shop/front' },
     bad: { 'timbala_operator_object_rejected{kind="Probe",object="shop/front"}': '1' },

@@ -83,7 +83,7 @@ export async function askByForm<Data>(
 /** The page to log in, which leads back to where we are. */
 export function logInAgain(): void {
   const way = location.href.slice(nodeUrl.href.length).replace(/#.*/, '');
-  location.assign(new URL(`login?to=${encodeURIComponent(way)}`, nodeUrl));
+  location.assign(new URL(`login?to=${encodeURIComponent(way)}${location.hash}`, nodeUrl));
 }
 
 /** Asks for a change, which a node that has made it answers without a text. Throws ApiFailure. */

@@ -88,6 +88,24 @@ groups:
           summary: The configuration of {{ $labels.instance }} is invalid.
           runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalaconfiginvalid'
 
+      - alert: TimbalaWebConfigInvalid
+        expr: max by (instance) (timbala_web_config_valid == 0)
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} has refused its web configuration file, so everyone keeps their previous access.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalawebconfiginvalid'
+
+      - alert: TimbalaSignOnFailing
+        expr: max by (instance) (timbala_oidc_provider_up == 0)
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} cannot use its OpenID Connect provider.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalasignonfailing'
+
       - alert: TimbalaConfigSectionEnded
         expr: max by (instance) (timbala_config_sections_ended > 0)
         for: 5m

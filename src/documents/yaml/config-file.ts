@@ -93,6 +93,12 @@ export class ConfigFile {
     return isScalar(node) && node.value === null && Boolean(node.source);
   }
 
+  /** Whether the entry is a key in braces that has no colon after it, as in `{a}`. */
+  isBareKey(at: readonly string[]): boolean {
+    const parent = this.#document.getIn(at.slice(0, -1), true);
+    return isMap(parent) && parent.items.some(({ key, value }) => String(key) === at.at(-1) && value === null);
+  }
+
   /** The value that these names lead to. Undefined if there is none. */
   valueAt(at: readonly string[]): unknown {
     return valueIn(this.content, at);

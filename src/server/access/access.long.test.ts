@@ -156,7 +156,7 @@ test('a browser is sent to the log-in page, and then back to the requested page'
     const script = await go(query);
     assert.deepEqual([script.status, script.headers.get('www-authenticate')], [401, null], 'no window of the browser');
     const out = await go('/logout', { method: 'POST', headers: { cookie } });
-    assert.match(out.headers.get('set-cookie') ?? '', /timbala-session=;.*Max-Age=0/);
+    assert.match(out.headers.get('set-cookie') ?? '', /timbala-session-\w+=;.*Max-Age=0/);
   });
 });
 

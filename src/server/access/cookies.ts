@@ -1,23 +1,36 @@
 // Cookies, and the signatures that let any node with the same keys trust them. Nodes store nothing about a browser.
 import type { Hashes, HttpRequest } from '../../ports/index.ts';
 
-/** A browser has one session, whether it has logged in with a password or at the provider. */
-export const sessionCookie = 'timbala-session';
-
 export interface CookieScope {
   /** Browsers use HTTPS to reach the node. */
   readonly isSecure: boolean;
-  readonly path?: string;
+  /** Undefined: the folder of the request as the browser sees it, which only the browser knows if a proxy removes a prefix. */
+  readonly path?: string | undefined;
+}
+
+export interface Cookie {
+  readonly name: string;
+  readonly value: string;
 }
 
 /** The value of the header Set-Cookie. Without a lifetime, it removes the cookie. */
-export function cookie(name: string, value: string, lifeMs: number, { isSecure, path = '/' }: CookieScope): string {
-  return `${name}=${value}; Path=${path}; Max-Age=${lifeMs / 1000}; HttpOnly; SameSite=Lax${isSecure ? '; Secure' : ''}`;
+export function cookie(name: string, value: string, lifeMs: number, { isSecure, path }: CookieScope): string {
+  const attributes = [
+    path && `Path=${path}`,
+    `Max-Age=${lifeMs / 1000}`,
+    'HttpOnly',
+    'SameSite=Lax',
+    isSecure && 'Secure',
+  ];
+  return [`${name}=${value}`, ...attributes.filter(Boolean)].join('; ');
 }
 
-export function cookieOf(request: HttpRequest, name: string): string | undefined {
-  const pairs = (request.header('cookie') ?? '').split(';').map((pair) => pair.trim());
-  return pairs.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1);
+/** Those whose names begin with `prefix`. A name occurs several times if the cookies have different paths. */
+export function cookiesOf(request: HttpRequest, prefix: string): Cookie[] {
+  return (request.header('cookie') ?? '').split(';').flatMap((pair) => {
+    const [, name, value = ''] = /^\s*([\w-]+)=(\S+)\s*$/.exec(pair) ?? [];
+    return name?.startsWith(prefix) ? { name, value } : [];
+  });
 }
 
 /** At least one. The first makes new signatures, and those of all are valid. */

@@ -44,9 +44,9 @@ test('a user that is removed during the check is refused, and does not become ad
 
 test('a password that is replaced during the check opens no session', async () => {
   const gate = openGate();
-  const cookie = gate.logIn('reader', 'old', false);
+  const session = gate.logIn('reader', 'old');
   gate.configure(configOf('new'));
-  assert.equal(await cookie, undefined);
+  assert.equal(await session, undefined);
 });
 
 test('a password that only gets another hash during the check is accepted', async () => {

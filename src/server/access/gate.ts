@@ -5,12 +5,12 @@ import { LRUCache } from 'lru-cache';
 import { reportIfBug } from '../../base/index.ts';
 import { ApiError, errorAnswer, type ProviderLogIn, toApiError } from '../../api/index.ts';
 import type { HttpAnswer, HttpRequest, Random, Workers } from '../../ports/index.ts';
-import { cookie, cookieOf, sessionCookie } from './cookies.ts';
-import type { SignOn, SignOnPorts, Site } from './oidc/sign-on.ts';
+import type { SignOn, SignOnPorts } from './oidc/sign-on.ts';
 import { Passwords } from './passwords.ts';
 import type { Identity, Role } from './permissions.ts';
 import { RateLimiter } from './rate-limiter.ts';
-import { Sessions, sessionMs } from './sessions.ts';
+import { replaceSession, type BrowserSession, sessionCookiesOf, type Site } from './session-cookies.ts';
+import { Sessions } from './sessions.ts';
 import { hasLogIn, type WebConfig } from './web-config.ts';
 
 export interface GatePorts extends SignOnPorts {
@@ -143,33 +143,40 @@ export class Gate {
 
   /** Undefined unless browsers can log in at a provider. */
   providerLogIn(site: Site): ProviderLogIn | undefined {
-    const [signOn, { oidc }] = [this.#signOn, this.#config];
-    if (!signOn || !oidc?.login) return undefined;
+    const [signOn, { oidc }, { url, isSecure }] = [this.#signOn, this.#config, site];
+    if (!signOn || !oidc?.login || !url) return undefined;
+    // It never comes from the header Host, which the sender of a request chooses.
+    const callback = { url: new URL('oidc-callback', url), isSecure };
     const admitted = (): Promise<SignOn> =>
       this.#limiter?.take() === false ? Promise.reject(new ApiError('unavailable', tooOftenText)) : signOn;
     return {
       name: new URL(oidc.issuer).host,
-      siteUrl: site.url,
-      begin: async (to) => (await admitted()).begin(to, site),
-      end: async (request) => (await admitted()).end(request, site),
+      siteUrl: url,
+      begin: async (to) => (await admitted()).begin(to, callback),
+      end: async (request) => {
+        const { to, session, cookies } = await (await admitted()).end(request, callback);
+        return { to, cookies: [...(await this.replaceSession(request, session, site)), ...cookies] };
+      },
     };
   }
 
-  /** Returns the session cookie for the browser; undefined: the name or the password is wrong. Throws LOG_IN_BUSY. */
-  async logIn(user: string, password: string, isSecure: boolean): Promise<string | undefined> {
+  /** Undefined while the provider works, or if there is none. */
+  async providerFailure(): Promise<string | undefined> {
+    return (await this.#signOn)?.failure;
+  }
+
+  /** Undefined: the name or the password is wrong. Throws LOG_IN_BUSY. */
+  async logIn(user: string, password: string): Promise<BrowserSession | undefined> {
     if (!(await this.#isRight(user, password))) return undefined;
-    const session = this.#sessions.open(user, this.#config.users.get(user) ?? '');
-    return cookie(sessionCookie, session, sessionMs, { isSecure });
+    return this.#sessions.open(user, this.#config.users.get(user) ?? '');
   }
 
-  /** Whether the request has the cookie of a session, valid or not. */
-  hasSession(request: HttpRequest): boolean {
-    return Boolean(cookieOf(request, sessionCookie));
-  }
-
-  /** Returns the cookie that ends a session. */
-  logOut(isSecure: boolean): string {
-    return cookie(sessionCookie, '', 0, { isSecure });
+  /** The cookies that end the sessions of this browser, and begin `session`. */
+  async replaceSession(request: HttpRequest, session: BrowserSession, site: Site): Promise<string[]> {
+    const signOn = await this.#signOn;
+    const isOwn = (value: string): boolean =>
+      this.#sessions.userOf(value, this.#config.users) !== undefined || signOn?.hasSigned(value) === true;
+    return replaceSession(request, session, site, { hashes: this.#ports.hashes, isOwn });
   }
 
   async close(): Promise<void> {
@@ -179,10 +186,12 @@ export class Gate {
   }
 
   async #ofSession(request: HttpRequest): Promise<Identity | undefined> {
-    const session = cookieOf(request, sessionCookie);
-    if (session === undefined) return undefined;
-    const user = this.#sessions.userOf(session, this.#config.users);
-    return user === undefined ? (await this.#signOn)?.userOfSession(session) : this.#identityOf(user);
+    for (const { value } of sessionCookiesOf(request)) {
+      const user = this.#sessions.userOf(value, this.#config.users);
+      const who = user === undefined ? (await this.#signOn)?.userOfSession(value) : this.#identityOf(user);
+      if (who) return who;
+    }
+    return undefined;
   }
 
   async #authorized(authorization: string): Promise<Identity | undefined> {

@@ -74,14 +74,66 @@ test('no restriction can be lost by leaving a value out', () => {
   assert.throws(() => parse(ofCarol('\n    # carol: [m]')), /line 4: timbala\.series: is empty/);
 });
 
+test('braces without quotes are explained, and no error advises to remove a restriction', () => {
+  const quotes = /series[\w.]*: .*such as \[?'\{\w+="\w+"\}'/;
+  const unquoted = ['[{namespace="shop"}]', '{namespace="shop"}', '[{a=~"b|c", d!="e"}]', `['{a="b"}', {c="d"}]`];
+  const mistakes: readonly (readonly [string, RegExp])[] = [
+    ...unquoted.flatMap((series) =>
+      [
+        ofCarol(`{carol: ${series}}`),
+        ofToken(`roles: [read], series: ${series}`),
+        ofGrant(`claims: {a: b}, roles: [read], series: ${series}`),
+      ].map((yaml) => [yaml, quotes] as const),
+    ),
+    [ofGrant('claims: {a: b}, roles: [read], series: []'), /is empty, so all series would be visible/],
+    [ofCarol('{carol: }'), /is empty, so all series would be visible/],
+    [
+      ofGrant('claims: {a: b}, roles: [read], tenants: []'),
+      /is empty, so the grant would not be limited to its tenants/,
+    ],
+    [ofGrant('claims: {a: b, groups: ""}, roles: [read]'), /is empty, so the grant would match more people/],
+    [ofGrant('claims: {groups:shop}, roles: [read]'), /expected a colon, a space and one value/],
+    [ofGrant('claims: {groups: shop, bank}, roles: [read]'), /claims\.bank: .*write a grant for each value/],
+    [`${carol}timbala:\n  roles:`, /every user would be admin/],
+    [`${carol}timbala:\n  tenants:`, /limited to its tenants/],
+    ['timbala: {tokens: []}', /anyone could read/],
+    ['tls_server_config: {client_auth_type: ""}', /no client would be asked/],
+  ];
+  for (const [yaml, expected] of mistakes)
+    assert.throws(
+      () => parse(yaml),
+      ({ message }: Error) => expected.test(message) && !/remove|delete the|leave/.test(message),
+      yaml,
+    );
+});
+
+test('a login needs no audience, and neither do listed clients, but a provider needs one of the three', () => {
+  const login = '{client_id: a, client_secret: b}';
+  const without = (more: Record<string, string>): string => ofOidc(more).replace('    audiences: [timbala]\n', '');
+  for (const yaml of [
+    without({ login }),
+    ofOidc({ audiences: '[]', login }),
+    without({ clients_without_audience: '[a]' }),
+  ])
+    assert.deepEqual(parse(yaml).oidc?.audiences, []);
+  assert.deepEqual(parse(ofOidc({})).oidc?.clientIds, []);
+  assert.throws(() => parse(without({})), /timbala\.oidc\.audiences: nobody could use the provider/);
+});
+
 test('an error names its line and its remedy', () => {
   const grants = `[${'{claims: {a: b}, roles: [read]},'.repeat(1001)}]`;
   const mistakes: readonly (readonly [string, RegExp])[] = [
     [ofCarol('{dave: [m]}'), /line 4: timbala\.series\.dave: there is no such user/],
     [ofCarol('{carol: [m]}', '{}'), /timbala\.series\.carol: this user would be admin/],
-    [ofCarol('{carol: [m]}', '{carol: [read, write]}'), /timbala\.series\.carol: goes only with the sole role read/],
-    [ofToken('roles: [admin], series: [m]'), /timbala\.tokens\.0\.series: goes only with the sole role read/],
-    [ofGrant('claims: {a: b}, roles: [rules], series: [m]'), /grants\.0\.series: goes only with the sole role read/],
+    [
+      ofCarol('{carol: [m]}', '{carol: [read, write]}'),
+      /timbala\.series\.carol: needs roles: \[read\] and no other role/,
+    ],
+    [ofToken('roles: [admin], series: [m]'), /timbala\.tokens\.0\.series: needs roles: \[read\] and no other role/],
+    [
+      ofGrant('claims: {a: b}, roles: [rules], series: [m]'),
+      /grants\.0\.series: needs roles: \[read\] and no other role/,
+    ],
     [ofGrant('claims: {a: b}'), /grants\.0\.roles: expected a list of at least one role/],
     [ofGrant('roles: [read]'), /grants\.0\.claims: expected claims such as/],
     [ofGrant('claims: {groups: [a, b]}, roles: [read]'), /claims\.groups: expected one value; write a grant for each/],

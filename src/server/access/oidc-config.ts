@@ -24,9 +24,15 @@ export interface LoginClient {
   readonly scopes: readonly string[];
 }
 
-export interface OidcSettings {
-  readonly issuer: string;
+/** The programs for which a token may have been issued. If both lists are empty, no token is accepted. */
+export interface Recipients {
   readonly audiences: readonly string[];
+  /** For tokens without `aud`, the values that their claim `client_id` may have. */
+  readonly clientIds: readonly string[];
+}
+
+export interface OidcSettings extends Recipients {
+  readonly issuer: string;
   readonly grants: readonly Grant[];
   /** Undefined: browsers can't log in at the provider. */
   readonly login: LoginClient | undefined;
@@ -67,7 +73,8 @@ const { tls_config, proxy_url, no_proxy, proxy_from_environment, proxy_connect_h
 
 export const oidcSection = section({
   issuer,
-  audiences: z.array(anyText, 'expected a list of the audiences that tokens may have, such as [timbala]'),
+  audiences: z.array(anyText, 'expected a list of the audiences that tokens may have, such as [timbala]').default([]),
+  clients_without_audience: z.array(anyText, 'expected a list of client IDs').default([]),
   grants: z
     .array(
       section({ claims, roles, tenants: tenants.optional(), series: series.optional() }),
@@ -99,6 +106,12 @@ export function oidcSettingsOf(
   };
   const grants = given.grants.map(({ series: permitted, ...grant }) => ({ ...grant, permitted }));
   for (const [index, grant] of grants.entries()) checkRestriction(grant, file, [...at, 'grants', `${index}`, 'series']);
+  const { audiences, clients_without_audience: clientIds } = given;
+  if (!given.login && audiences.length + clientIds.length === 0)
+    refuse(
+      'audiences',
+      'nobody could use the provider; list the audiences of tokens, such as [timbala], or add login for browsers',
+    );
   let login: LoginClient | undefined;
   if (given.login) {
     const { client_id: id, client_secret: inline, client_secret_file: path, scopes } = given.login;
@@ -107,5 +120,5 @@ export function oidcSettingsOf(
     login = { id, secret, scopes: [...new Set(['openid', ...scopes])] };
   }
   const connection = connectionOf(given, readNamed, refuse);
-  return { issuer: given.issuer, audiences: given.audiences, grants, login, connection };
+  return { issuer: given.issuer, audiences, clientIds, grants, login, connection };
 }

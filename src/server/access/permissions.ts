@@ -30,7 +30,7 @@ export interface Identity extends Permissions {
 
 const rolesExpected = 'expected a list of at least one role: read, write, backup, rules or admin';
 const tenantsExpected = "expected a list of at least one tenant, or ['*']";
-const seriesExpected = `expected a list of at least one selector, such as ['{namespace="shop"}']`;
+export const seriesExpected = `expected a list of at least one selector, such as ['{namespace="shop"}']`;
 
 const restriction = selectorShape.refine(
   (selector) => matchersOf(selector).some(({ matchesEmpty }) => !matchesEmpty),
@@ -52,5 +52,5 @@ export const permissionKeys = {
 /** Other roles would reach the hidden series: rules and backups read all, and writes could forge them. `at`: the entry of `series`. */
 export function checkRestriction({ roles, permitted }: Permissions, file: ConfigFile, at: readonly string[]): void {
   if (permitted && roles.some((role) => role !== 'read'))
-    throw file.mistake(at, 'goes only with the sole role read; use tenants to separate writes and rules');
+    throw file.mistake(at, 'needs roles: [read] and no other role, because other roles reach all series');
 }

@@ -3,8 +3,9 @@
 import { dayMs } from '../../base/index.ts';
 import type { Clock, Hashes } from '../../ports/index.ts';
 import { Signer, type SigningKeys } from './cookies.ts';
+import type { BrowserSession } from './session-cookies.ts';
 
-export const sessionMs = 7 * dayMs;
+const sessionMs = 7 * dayMs;
 
 const signedText = (endMs: number, user: string, hash: string): string => `${endMs}\n${hash}\n${user}`;
 
@@ -17,10 +18,10 @@ export class Sessions {
     this.#signer = new Signer(hashes, keys, 'sessions of browsers');
   }
 
-  /** Returns a session that can be used as the value of a cookie. */
-  open(user: string, hash: string): string {
+  open(user: string, hash: string): BrowserSession {
     const endMs = this.#clock.nowMs() + sessionMs;
-    return `${endMs}.${this.#signer.sign(signedText(endMs, user, hash))}.${encodeURIComponent(user)}`;
+    const value = `${endMs}.${this.#signer.sign(signedText(endMs, user, hash))}.${encodeURIComponent(user)}`;
+    return { value, lifeMs: sessionMs };
   }
 
   /** The user of a session. Undefined if it has expired or its signature is not valid. */

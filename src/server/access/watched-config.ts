@@ -1,13 +1,14 @@
 // The web configuration file while the node runs. A new content without any log-in is a mistake: the file may have been
 // cut off, or have come from a template that failed.
-import { TimbalaError } from '../../base/index.ts';
+import { beside, errorFields, TimbalaError } from '../../base/index.ts';
 import { type Clock, type Log, type OperatorFiles, withFiles } from '../../ports/index.ts';
-import { beside } from '../../base/index.ts';
 import { openWatchedFile, type WatchedFile } from '../watched-file.ts';
 import { hasLogIn, parseWebConfig, type WebConfig } from './web-config.ts';
 
 export interface WatchedWebConfig extends Pick<WatchedFile<WebConfig>, 'config' | 'reload' | 'close'> {
   watch(onChange: (config: WebConfig) => void): void;
+  /** The file, and perhaps the line, for which the content is refused now. Undefined if it is in effect. */
+  refusedPlace(): string | undefined;
 }
 
 /** Throws WEB_CONFIG. `loginObstacle`: why browsers could not log in at a provider on this node. */
@@ -33,12 +34,14 @@ export async function openWebConfig(
   const watch = (onChange: (config: WebConfig) => void): void =>
     file.watch((config) => {
       if (isLogInOn && !hasLogIn(config)) {
-        const what = 'the file no longer has any user or token, nor oidc; to turn authentication off, restart the node';
+        const what =
+          'the file no longer has any user or token, nor oidc; put them back, or else the next start turns authentication off';
         throw new TimbalaError('WEB_CONFIG', `${path}: ${what}`);
       }
       onChange(config);
       isLogInOn = hasLogIn(config);
       log.info('web-config-read', { path });
     });
-  return { config: file.config, watch, reload: () => file.reload(), close: () => file.close() };
+  const refusedPlace = (): string | undefined => (file.mistake ? (errorFields(file.mistake).place ?? path) : undefined);
+  return { config: file.config, watch, refusedPlace, reload: () => file.reload(), close: () => file.close() };
 }

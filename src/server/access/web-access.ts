@@ -5,6 +5,8 @@ import type { HttpServer, HttpTls, Log, OperatorFiles } from '../../ports/index.
 import type { NodeConfig } from '../config.ts';
 import type { Origins } from '../origins.ts';
 import { Gate, type GatePorts } from './gate.ts';
+import { type AccessHealth, accessHealth, restartReason } from './health.ts';
+import { noSession, sessionCookiesOf } from './session-cookies.ts';
 import { openWebConfig, type WatchedWebConfig } from './watched-config.ts';
 import type { WebConfig } from './web-config.ts';
 
@@ -39,6 +41,7 @@ export class WebAccess {
   readonly #watched: WatchedWebConfig;
   readonly #log: Log;
   #config: WebConfig;
+  #needsRestart = false;
 
   /** Throws WEB_CONFIG. */
   static async open(
@@ -76,10 +79,9 @@ export class WebAccess {
       if (tls && changed.tls && strictness[changed.tls.clients] >= strictness[tls.clients]) {
         server.setTls(changed.tls);
         ({ tls } = changed);
-      } else if (tls ?? changed.tls) {
-        const reason = 'the file turns TLS on or off, or relaxes the checks of client certificates; restart the node';
-        this.#log.warn('web-config-needs-restart', { reason });
       }
+      this.#needsRestart = tls !== changed.tls;
+      if (this.#needsRestart) this.#log.warn('web-config-needs-restart', { reason: `the file ${restartReason}` });
       this.gate.configure(changed);
       this.#config = { ...changed, tls };
       this.#warnIfNoClientIsAllowed();
@@ -91,25 +93,37 @@ export class WebAccess {
     return this.#watched.reload();
   }
 
+  async health(): Promise<AccessHealth> {
+    return accessHealth({
+      providerFailure: await this.gate.providerFailure(),
+      hasProvider: this.#config.oidc !== undefined,
+      refusedPlace: this.#watched.refusedPlace(),
+      needsRestart: this.#needsRestart,
+    });
+  }
+
   #warnIfNoClientIsAllowed(): void {
     const { tls } = this.#config;
     if (tls?.clientNames?.length !== 0 || tls.clients === 'any') return;
-    const reason = 'client_allowed_sans is empty, so no certificate is accepted; add names, or remove the line';
+    const reason = 'client_allowed_sans is empty, so no certificate is accepted; add the names of your clients';
     this.#log.warn('web-config-allows-no-client', { reason });
   }
 
   logInControl(origins: Origins, node: Surroundings): LogInControl {
     const [{ gate }, { externalUrl }] = [this, node];
     const isSecure = this.tls !== undefined || externalUrl?.protocol === 'https:';
-    const site = externalUrl && { url: new URL(externalUrl.href.replace(/\/*$/, '/')), isSecure };
+    const site = { url: externalUrl && new URL(externalUrl.href.replace(/\/*$/, '/')), isSecure };
     return {
       isOn: () => gate.isLogInOn,
       hasPasswords: () => gate.hasPasswords,
-      provider: () => site && gate.providerLogIn(site),
-      logIn: (user, password) => gate.logIn(user, password, isSecure),
-      logOut: () => gate.logOut(isSecure),
+      provider: () => gate.providerLogIn(site),
+      logIn: async (user, password, request) => {
+        const session = await gate.logIn(user, password);
+        return session && gate.replaceSession(request, session, site);
+      },
+      logOut: (request) => gate.replaceSession(request, noSession, site),
       originRefusal: (request) => origins.refusal(request),
-      hasUnsharedSession: (request) => lacksSharedKey(node) && gate.hasSession(request),
+      hasUnsharedSession: (request) => lacksSharedKey(node) && sessionCookiesOf(request).length > 0,
       identify: (request) => gate.identify(request),
     };
   }

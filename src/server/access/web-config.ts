@@ -2,14 +2,14 @@
 // its exporters share. The section `timbala` with permissions, tokens and `oidc` is our addition.
 //
 // An empty value never widens access. Templates leave one if a variable is not set. It counts as missing only if that
-// lets nobody more in, and is a mistake otherwise.
+// lets nobody more in, and is a mistake otherwise. No error advises to remove a line, because that line may be a restriction.
 import * as z from 'zod';
 import { hourMs, minuteMs, secondMs } from '../../base/index.ts';
 import type { Permitted, Tenants } from '../../model/index.ts';
 import type { HttpTls } from '../../ports/index.ts';
 import { ConfigFile, numberOf } from '../../documents/yaml/index.ts';
 import { oidcSection, type OidcSettings, oidcSettingsOf } from './oidc-config.ts';
-import { checkRestriction, type Identity, permissionKeys, type Role } from './permissions.ts';
+import { checkRestriction, type Identity, permissionKeys, type Role, seriesExpected } from './permissions.ts';
 
 export interface ApiToken extends Identity {
   readonly sha256: string;
@@ -246,16 +246,36 @@ function refuseEmpty(
   consequence: string,
 ): void {
   const at = names.map((name) => [...section, name]).find((each) => file.valueAt(each) === '');
-  if (at) throw file.mistake(at, `is empty, so ${consequence}; fill it in, or remove the line if that is intended`);
+  if (at) throw file.mistake(at, `is empty, so ${consequence}; fill it in`);
 }
+
+/** By the key that restricts: what would happen without its value, and an example of one. */
+const lostRestrictions = new Map([
+  ['series', `so all series would be visible; list selectors in quotes, such as ['{namespace="shop"}']`],
+  ['tenants', 'so the grant would not be limited to its tenants; list them, such as [shop]'],
+  ['claims', 'so the grant would match more people; give each claim a value, such as {groups: shop}'],
+]);
 
 /** Throws WEB_CONFIG if the entry is there, and it or anything in it has no value. Unlike older keys, `null` does not mean "not set". */
 function refuseAnyEmpty(file: ConfigFile, at: readonly string[]): void {
   const value = file.valueAt(at);
   if (value === undefined || (typeof value === 'string' && value !== '')) return;
   const names = Object.keys(value ?? {});
-  if (names.length === 0) throw file.mistake(at, 'is empty; fill it in, or remove the line if that is intended');
   for (const name of names) refuseAnyEmpty(file, [...at, name]);
+  // A list without audiences accepts no token, which is as narrow as it can be.
+  if (names.length > 0 || (at.join('.') === 'timbala.oidc.audiences' && Array.isArray(value))) return;
+  const index = at.findIndex((name) => lostRestrictions.has(name));
+  const key = at[index];
+  // YAML reads `{a="b"}`, `{a:b}` and the end of `{a: b, c}` as a key without a value.
+  const isInBraces = index < at.length - 1 && file.isBareKey(at);
+  if (isInBraces && key === 'series')
+    throw file.mistake(at.slice(0, -1), `YAML reads braces as a map; ${seriesExpected}, with the quotes`);
+  if (isInBraces && key === 'claims')
+    throw file.mistake(
+      at,
+      'expected a colon, a space and one value, as in {groups: shop}; write a grant for each value',
+    );
+  throw file.mistake(at, key ? `is empty, ${lostRestrictions.get(key)}` : 'is empty; fill it in');
 }
 
 function checkLogIn(config: WebConfig, file: ConfigFile): void {
@@ -278,7 +298,7 @@ function checkLogIn(config: WebConfig, file: ConfigFile): void {
     const consequence = 'anyone could read, write and delete';
     refuseEmpty(file, [], ['basic_auth_users', 'timbala'], consequence);
     if (file.valueAt(['timbala', 'tokens']) === undefined) return;
-    const what = `there is no token and no user, so ${consequence}; add one, or remove the line if that is intended`;
+    const what = `there is no token and no user, so ${consequence}; add one`;
     throw file.mistake(['timbala', 'tokens'], what);
   }
   if (users.size === 0) return;

@@ -3,7 +3,7 @@
 import { type KeptTrace, type LogInControl, noLogIn } from '../../api/index.ts';
 import type { Tenants } from '../../model/index.ts';
 import type { Http, HttpServer } from '../../ports/index.ts';
-import type { WebAccess, WebAccessPorts } from '../access/index.ts';
+import type { AccessHealth, WebAccess, WebAccessPorts } from '../access/index.ts';
 import { AuditLog } from './audit-log.ts';
 import { formatHostPort, type NodeConfig } from '../config.ts';
 import { browserUrl, externalRoutes, webUrlForPeers } from './external-url.ts';
@@ -121,6 +121,11 @@ export class HttpFront {
 
   get hasAuthentication(): boolean {
     return authenticates(this.#access);
+  }
+
+  /** Undefined without a web configuration file. */
+  async accessHealth(): Promise<AccessHealth | undefined> {
+    return this.#access?.health();
   }
 
   /** Set if anyone on the network can use the API without a log-in. */

@@ -13,6 +13,7 @@ import type { RpcPeer } from '../../base/index.ts';
 import type { Members } from '../../cluster/members/index.ts';
 import type { Tenants } from '../../model/index.ts';
 import type { BugTally, Clock, ProcessUsage, Threads } from '../../ports/index.ts';
+import type { AccessHealth } from '../access/index.ts';
 import type { CompactorReport, IngesterStatus, ReplayReport } from '../../storage/index.ts';
 import type { BodyRoom } from '../body-room.ts';
 import type { ClusterMember } from '../cluster/member.ts';
@@ -46,6 +47,8 @@ export interface NodeCondition {
 }
 
 export interface ReporterSources {
+  /** Undefined without a web configuration file. */
+  readonly accessHealth: () => Promise<AccessHealth | undefined>;
   readonly config: NodeConfig;
   readonly facts: NodeFacts;
   readonly plan: MemoryPlan;
@@ -126,6 +129,7 @@ export class NodeReporter {
       ...this.metrics.families(collected),
       ...threadFamilies(threads),
       ...this.#sources.configuration.metrics(),
+      ...((await this.#sources.accessHealth())?.metrics ?? []),
       ...ofFeatures.flat(),
     ];
   }
@@ -243,6 +247,7 @@ export class NodeReporter {
         // A reason may name a rule or a series of any tenant.
         ...(tenants === 'all' ? failingWork.problems() : []),
         ...configuration.problems(),
+        ...((await this.#sources.accessHealth())?.problems ?? []),
         ...ofFeatures.flatMap((each) => each.problems),
       ],
     });

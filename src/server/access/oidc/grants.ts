@@ -1,121 +1,94 @@
 // Gives the users of the provider their permissions. The first matching grant decides roles and tenants. Later ones with the same only add
 // series, so that the admin of one tenant never becomes that of another.
+//
+// An earlier grant may be the narrower one. So no grant decides unless every earlier one is known not to match.
 import { ApiError } from '../../../api/index.ts';
 import { joinSelectors } from '../../../model/index.ts';
 import type { Hashes } from '../../../ports/index.ts';
-import type { Grant } from '../oidc-config.ts';
+import type { ClaimCondition, Grant } from '../oidc-config.ts';
 import type { Identity } from '../permissions.ts';
-import type { TokenClaims } from './verify-token.ts';
+import type { Outcome, UserClaims } from './claims.ts';
 
-/** The cookie of a login must hold their hashes. */
+/** The cookie of a login must hold their positions. */
 const matchingCountMax = 100;
-const hashLength = 16;
 
-/** What the claims of a user come to. It says nothing of permissions, so it stays valid when the file changes. */
+/** What the claims of a user come to. It says nothing of permissions, so it stays valid when only those change. */
 export interface Account {
   readonly subject: string;
   readonly displayName: string;
-  /** Of the claims of each matching grant. */
-  readonly hashes: readonly string[];
+  /** The hash of the claims of all grants, in their order. Nothing is known about a grant that the user was not tested against. */
+  readonly testedHash: string;
+  /** The positions of the matching grants, in ascending order. At least one. */
+  readonly positions: readonly number[];
 }
 
 interface KnownGrant extends Grant {
-  readonly hash: string;
   /** Equal for grants with the same roles and tenants. */
   readonly scope: string;
-  /** The conditions, with their paths as texts. */
-  readonly named: readonly { readonly name: string; readonly value: string }[];
+  /** Each with the JSON of its path. */
+  readonly conditions: readonly (readonly [ClaimCondition, string])[];
 }
 
-const nameOf = (subject: string): string => `oidc:${subject}`;
+export const nameOf = (subject: string): string => `oidc:${subject}`;
+const refusal = (what: string): ApiError => new ApiError('forbidden', what);
+
+function outcomeOf({ conditions }: KnownGrant, claims: UserClaims): Outcome {
+  const outcomes = conditions.map(([condition, key]) => claims.test(condition, key));
+  return outcomes.includes('fails') ? 'fails' : outcomes.includes('doubt') ? 'doubt' : 'holds';
+}
+
+/** Only the user's own values: the values of grants would tell which teams exist. */
+function shownClaims(grants: readonly KnownGrant[], claims: UserClaims): string {
+  const paths = new Map(grants.flatMap(({ conditions }) => conditions.map(([{ path }, key]) => [key, path])));
+  return [...paths.values()]
+    .slice(0, 20)
+    .map((path) => claims.shown(path))
+    .join(', ');
+}
 
 export class Grants {
   readonly #grants: readonly KnownGrant[];
-  /** The claims that any grant looks at. */
-  readonly #paths = new Map<string, readonly string[]>();
+  readonly #hash: string;
 
   constructor(grants: readonly Grant[], hashes: Hashes) {
-    this.#grants = grants.map((grant) => {
-      const named = grant.claims.map(({ path, value }) => {
-        const name = JSON.stringify(path);
-        this.#paths.set(name, path);
-        return { name, value };
-      });
-      const hash = hashes
-        .plain(
-          named
-            .map((each) => JSON.stringify(each))
-            .sort()
-            .join(),
-        )
-        .slice(0, hashLength);
-      return { ...grant, named, hash, scope: JSON.stringify([[...new Set(grant.roles)].sort(), grant.tenants]) };
-    });
+    this.#grants = grants.map((grant) => ({
+      ...grant,
+      scope: JSON.stringify([[...new Set(grant.roles)].sort(), grant.tenants]),
+      conditions: grant.claims.map((condition) => [condition, JSON.stringify(condition.path)]),
+    }));
+    this.#hash = hashes.plain(JSON.stringify(grants.map(({ claims }) => claims))).slice(0, 32);
   }
 
-  /** Throws ApiError if no grant matches, or too many. */
-  accountOf(claims: TokenClaims): Account {
-    const values = new Map(Array.from(this.#paths, ([name, path]) => [name, valuesAt(claims, path)]));
-    const matching = this.#grants.filter(({ named }) => named.every(({ name, value }) => values.get(name)?.has(value)));
-    const user = JSON.stringify(nameOf(claims.sub));
-    if (matching.length === 0)
-      throw new ApiError(
-        'forbidden',
-        `GRANT_MISSING: no grant matches ${user}, with ${this.#shownClaims(claims)}; ask an operator for one`,
+  /** Throws ApiError if no grant matches, or too many, or if it is unknown which one is the first. */
+  accountOf(subject: string, claims: UserClaims): Account {
+    const outcomes = this.#grants.map((grant) => outcomeOf(grant, claims));
+    const positions = [...outcomes.keys()].filter((position) => outcomes[position] === 'holds');
+    const [user, doubtAt, [first]] = [JSON.stringify(nameOf(subject)), outcomes.indexOf('doubt'), positions];
+    if (first === undefined)
+      throw refusal(
+        `GRANT_MISSING: no grant matches ${user}, with ${shownClaims(this.#grants, claims)}; ask an operator for one`,
       );
-    if (matching.length > matchingCountMax) {
-      const what = `GRANTS_TOO_MANY: ${matching.length} grants match ${user}, and at most ${matchingCountMax} may`;
-      throw new ApiError('forbidden', `${what}; ask an operator to combine them`);
+    if (doubtAt >= 0 && doubtAt < first) {
+      const shown = shownClaims(this.#grants.slice(doubtAt, doubtAt + 1), claims);
+      const what = `GRANT_UNCERTAIN: it is unknown whether timbala.oidc.grants.${doubtAt} matches ${user}, with ${shown}`;
+      throw refusal(`${what}, so no later grant may decide; ask an operator to make the provider send this claim`);
     }
-    const given = [claims['preferred_username'], claims['email'], claims['name']].find(
-      (each) => typeof each === 'string' && each !== '',
-    );
-    const displayName = String(given ?? claims.sub)
-      .slice(0, 64)
-      .toWellFormed();
-    return { subject: claims.sub, displayName, hashes: [...new Set(matching.map(({ hash }) => hash))] };
+    if (positions.length > matchingCountMax) {
+      const what = `GRANTS_TOO_MANY: ${positions.length} grants match ${user}, and at most ${matchingCountMax} may`;
+      throw refusal(`${what}; ask an operator to combine them`);
+    }
+    const displayName = (claims.textOf('preferred_username', 'email', 'name') ?? subject).slice(0, 64).toWellFormed();
+    return { subject, displayName, testedHash: this.#hash, positions };
   }
 
-  /** Throws ApiError if the file no longer has any of its grants. */
-  identityOf({ subject, displayName, hashes }: Account): Identity {
-    const [name, known] = [nameOf(subject), new Set(hashes)];
-    const matching = this.#grants.filter(({ hash }) => known.has(hash));
+  /** Undefined if the account was tested against other grants. */
+  identityOf({ subject, displayName, testedHash, positions }: Account): Identity | undefined {
+    const matching = testedHash === this.#hash ? positions.flatMap((position) => this.#grants[position] ?? []) : [];
     const [first] = matching;
-    if (!first)
-      throw new ApiError(
-        'forbidden',
-        `GRANT_MISSING: the grants of ${JSON.stringify(name)} have been removed; log in again`,
-      );
+    if (!first) return undefined;
     const alike = matching.filter(({ scope }) => scope === first.scope);
     const isRestricted = alike.every(({ permitted }) => permitted);
     const permitted = isRestricted ? joinSelectors(alike.flatMap((grant) => grant.permitted ?? [])) : undefined;
-    return { name, displayName, roles: first.roles, tenants: first.tenants, permitted };
+    return { name: nameOf(subject), displayName, roles: first.roles, tenants: first.tenants, permitted };
   }
-
-  /** Only the user's own values: the values of grants would tell which teams exist. */
-  #shownClaims(claims: TokenClaims): string {
-    const shown = Array.from(this.#paths.values(), (path) => {
-      const value = claimAt(claims, path);
-      if (value === undefined) return `no claim ${path.join('.')}`;
-      return `${path.join('.')}=${JSON.stringify(value).slice(0, 500)}${isUnverified(claims, path) ? ' (without email_verified)' : ''}`;
-    });
-    return shown.slice(0, 20).join(', ');
-  }
-}
-
-const claimAt = (claims: TokenClaims, path: readonly string[]): unknown =>
-  path.reduce<unknown>(
-    (value, name) =>
-      typeof value === 'object' && value !== null && Object.hasOwn(value, name) ? Reflect.get(value, name) : undefined,
-    claims,
-  );
-
-/** At many providers, users can enter any address. Some providers send the flag as a text. */
-const isUnverified = (claims: TokenClaims, [name]: readonly string[]): boolean =>
-  name === 'email' && claims['email_verified'] !== true && claims['email_verified'] !== 'true';
-
-/** As texts, because the file has only texts. */
-function valuesAt(claims: TokenClaims, path: readonly string[]): ReadonlySet<string> {
-  const values = isUnverified(claims, path) ? [] : [claimAt(claims, path)].flat();
-  return new Set(values.filter((value) => ['string', 'number', 'boolean'].includes(typeof value)).map(String));
 }

@@ -1,14 +1,17 @@
 // The users of the OpenID Connect provider: their tokens, and their logins in a browser (docs/operating/sign-on.md). Permissions always
-// come from the current file: a cookie says only which claims its user has, and a cached token ends with the file that judged it.
+// come from the current file: a cookie says only which grants its user matches, and ends if their claims change. A cached token ends
+// with the file that judged it.
 import { LRUCache } from 'lru-cache';
-import { ApiError, type ProviderLogIn } from '../../../api/index.ts';
-import { hourMs, minuteMs, secondMs } from '../../../base/index.ts';
+import { ApiError, type ProviderLogIn, toApiError } from '../../../api/index.ts';
+import { hourMs, minuteMs, present, secondMs } from '../../../base/index.ts';
 import type { Hashes, HttpRequest } from '../../../ports/index.ts';
-import { cookie, cookieOf, sessionCookie, Signer, type SigningKeys } from '../cookies.ts';
+import { cookie, cookiesOf, Signer, type SigningKeys } from '../cookies.ts';
 import type { OidcSettings } from '../oidc-config.ts';
 import type { Identity } from '../permissions.ts';
+import type { BrowserSession } from '../session-cookies.ts';
+import { UserClaims } from './claims.ts';
 import type { FlowOptions, LoginSecrets } from './code-flow.ts';
-import { type Account, Grants } from './grants.ts';
+import { type Account, Grants, nameOf } from './grants.ts';
 import { Provider, type ProviderPorts } from './provider.ts';
 import { SignedValues } from './signed-values.ts';
 import { type VerifiedToken, verifyToken } from './verify-token.ts';
@@ -19,16 +22,24 @@ const loginMs = 8 * hourMs;
 const attemptMs = 10 * minuteMs;
 /** Browsers drop a cookie above 4,096 bytes. */
 const returnBytesMax = 2600;
+/** Only a login shows whether the provider's other endpoints respond, and the next one may be days away. */
+const loginFailureMs = 15 * minuteMs;
 
 export interface SignOnPorts extends ProviderPorts {
   readonly hashes: Hashes;
 }
 
-/** Where browsers reach the nodes. */
-export interface Site {
-  /** It ends with a slash. */
+/** Where the provider sends browsers back to. */
+export interface Callback {
   readonly url: URL;
   readonly isSecure: boolean;
+}
+
+export interface EndedLogin {
+  /** As in ProviderLogIn. */
+  readonly to: string | undefined;
+  readonly session: BrowserSession;
+  readonly cookies: readonly string[];
 }
 
 /** All that depends on one reading of the file. */
@@ -46,13 +57,18 @@ interface InEffect {
 /** Each attempt has a cookie of its own, so that several tabs can log in at once. */
 const attemptCookie = (state: string): string => `timbala-attempt-${state}`;
 
+/** The client and its scopes decide which claims the provider sends. So an attempt or a login is valid only while they stay the same. */
+const contextOf = ({ provider, login }: Pick<FlowOptions, 'provider' | 'login'>): string =>
+  JSON.stringify([provider.issuer, login.id, login.scopes.toSorted()]);
+
 export class SignOn {
   readonly #ports: SignOnPorts;
   readonly #settings: () => OidcSettings | undefined;
   readonly #logins: SignedValues<Account>;
-  readonly #attempts: SignedValues<Omit<LoginSecrets, 'state'> & { readonly to: string }>;
+  readonly #attempts: SignedValues<Omit<LoginSecrets, 'state'> & { readonly to?: string | undefined }>;
   #inEffect: InEffect | undefined;
   #exchangesCount = 0;
+  #loginFailure: { readonly reason: string; readonly endMs: number } | undefined;
 
   /** `settings` gives those of the current file. */
   constructor(settings: () => OidcSettings | undefined, keys: SigningKeys, ports: SignOnPorts) {
@@ -67,10 +83,11 @@ export class SignOn {
   follow(): InEffect | undefined {
     const [settings, before] = [this.#settings(), this.#inEffect];
     if (settings === before?.settings) return before;
+    this.#loginFailure = undefined;
     const kept = before?.provider.issuer === settings?.issuer ? before?.provider : void before?.provider.close();
     if (!settings) return (this.#inEffect = undefined);
+    kept?.connectBy(settings.connection);
     const provider = kept ?? new Provider(settings, this.#ports);
-    provider.connection = settings.connection;
     const grants = new Grants(settings.grants, this.#ports.hashes);
     return (this.#inEffect = { settings, provider, grants, cached: new LRUCache({ max: cachedCountMax }) });
   }
@@ -82,38 +99,54 @@ export class SignOn {
     const { settings, provider, grants, cached } = inEffect;
     const known = cached.get(sha256);
     if (known && clock.nowMs() < known.endMs && known.keys === provider.facts?.keys) return known.who;
-    const { claims, keys } = await verifyToken(token, settings.audiences, provider, clock);
+    const { claims, keys } = await verifyToken(token, settings, provider, clock);
     if (this.follow() !== inEffect) return this.userOfToken(token, sha256);
-    const who = grants.identityOf(grants.accountOf(claims));
+    const who = present(
+      grants.identityOf(grants.accountOf(claims.sub, new UserClaims([claims]))),
+      'a user of these grants',
+    );
     cached.set(sha256, { who, endMs: claims.exp * secondMs, keys });
     return who;
   }
 
-  /** Undefined: it is not a valid login at the provider. Throws ApiError. */
+  /** Undefined: it is not a valid login at the provider, or the claims of the grants have changed since. */
   userOfSession(session: string): Identity | undefined {
-    const inEffect = this.follow();
-    const account = inEffect?.settings.login && this.#logins.read(session, inEffect.settings.issuer);
-    return account && inEffect?.grants.identityOf(account);
+    const account = this.#accountOf(session);
+    return account && this.follow()?.grants.identityOf(account);
+  }
+
+  /** True also for a login of other grants, which would be valid again if the edit were taken back. */
+  hasSigned(session: string): boolean {
+    return this.#accountOf(session) !== undefined;
+  }
+
+  /** Why the provider can't be used now. Undefined if nothing is known against it. */
+  get failure(): string | undefined {
+    const [provider, ofLogin] = [this.follow()?.provider, this.#loginFailure];
+    if (provider?.failure !== undefined) return `the provider's keys can't be fetched: ${provider.failure}`;
+    return ofLogin && this.#ports.clock.monotonicMs() < ofLogin.endMs
+      ? `the last login got ${ofLogin.reason}`
+      : undefined;
   }
 
   /** As in ProviderLogIn. */
-  async begin(to: string, site: Site): ReturnType<ProviderLogIn['begin']> {
-    const flow = this.#flowAt(site);
+  async begin(to: string, callback: Callback): ReturnType<ProviderLogIn['begin']> {
+    const flow = this.#flowTo(callback);
     const { url, secrets } = await (await import('./code-flow.ts')).beginFlow(flow);
     const { state, ...others } = secrets;
-    const attempt = { ...others, to: Buffer.byteLength(JSON.stringify(to)) <= returnBytesMax ? to : '' };
-    const written = this.#attempts.write(attempt, `${state} ${flow.provider.issuer}`);
-    const scope = { isSecure: site.isSecure, path: flow.callbackUrl.pathname };
+    const attempt = { ...others, to: Buffer.byteLength(JSON.stringify(to)) <= returnBytesMax ? to : undefined };
+    const written = this.#attempts.write(attempt, `${state} ${contextOf(flow)}`);
+    const scope = { isSecure: callback.isSecure, path: callback.url.pathname };
     return { location: url.href, cookies: [cookie(attemptCookie(state), written, attemptMs, scope)] };
   }
 
-  /** As in ProviderLogIn. */
-  async end(request: HttpRequest, site: Site): ReturnType<ProviderLogIn['end']> {
-    const { endFlow, loginRefusal } = await import('./code-flow.ts');
-    const [flow, { clock, log }] = [this.#flowAt(site), this.#ports];
-    const { provider, login, callbackUrl } = flow;
+  /** `request` is that of the callback. Throws ApiError. */
+  async end(request: HttpRequest, callback: Callback): Promise<EndedLogin> {
+    const { loginRefusal } = await import('./code-flow.ts');
+    const [flow, { clock, log }] = [this.#flowTo(callback), this.#ports];
     const state = new URLSearchParams(request.queryText).get('state') ?? '';
-    const attempt = this.#attempts.read(cookieOf(request, attemptCookie(state)), `${state} ${provider.issuer}`);
+    const written = cookiesOf(request, attemptCookie(state))[0]?.value;
+    const attempt = this.#attempts.read(written, `${state} ${contextOf(flow)}`);
     if (!attempt)
       throw loginRefusal(
         'this browser has begun no login with this state in the last ten minutes, or has ended it already',
@@ -121,16 +154,36 @@ export class SignOn {
     if (this.#exchangesCount >= exchangesCountMax)
       throw new ApiError('unavailable', 'LOG_IN_BUSY: too many logins wait for the provider; load this page again');
     this.#exchangesCount++;
-    const idToken = await endFlow(flow, request.queryText, { ...attempt, state }).finally(() => this.#exchangesCount--);
-    const { claims } = await verifyToken(idToken, [login.id], provider, clock);
-    const { grants } = this.#withLogin();
-    const account = grants.accountOf(claims);
-    log.info('oidc-login', { user: grants.identityOf(account).name, displayName: account.displayName });
-    const cookies = [
-      cookie(sessionCookie, this.#logins.write(account, provider.issuer), loginMs, site),
-      cookie(attemptCookie(state), '', 0, { isSecure: site.isSecure, path: callbackUrl.pathname }),
-    ];
-    return { to: attempt.to, cookies };
+    try {
+      const account = await this.#askProvider(flow, request.queryText, { ...attempt, state });
+      this.#loginFailure = undefined;
+      log.info('oidc-login', { user: nameOf(account.subject), displayName: account.displayName });
+      const session = { value: this.#logins.write(account, contextOf(flow)), lifeMs: loginMs };
+      const scope = { isSecure: callback.isSecure, path: callback.url.pathname };
+      return { to: attempt.to, session, cookies: [cookie(attemptCookie(state), '', 0, scope)] };
+    } catch (error) {
+      const { type, message: reason } = toApiError(error);
+      log.warn('oidc-login-failed', { reason });
+      if (type === 'unavailable') this.#loginFailure = { reason, endMs: clock.monotonicMs() + loginFailureMs };
+      throw error;
+    } finally {
+      this.#exchangesCount--;
+    }
+  }
+
+  async #askProvider(flow: FlowOptions, queryText: string, secrets: LoginSecrets): Promise<Account> {
+    const { exchangeCode, fetchUserInfo } = await import('./code-flow.ts');
+    const { idToken, accessToken } = await exchangeCode(flow, queryText, secrets);
+    const recipients = { audiences: [flow.login.id], clientIds: [] };
+    const { claims } = await verifyToken(idToken, recipients, flow.provider, this.#ports.clock);
+    const userInfo = await fetchUserInfo(flow, accessToken, claims.sub);
+    return this.#withLogin().grants.accountOf(claims.sub, new UserClaims([claims, userInfo]));
+  }
+
+  #accountOf(session: string): Account | undefined {
+    const inEffect = this.follow();
+    const login = inEffect?.settings.login;
+    return login && this.#logins.read(session, contextOf({ provider: inEffect.provider, login }));
   }
 
   #withLogin(): InEffect & Pick<FlowOptions, 'login'> {
@@ -141,9 +194,8 @@ export class SignOn {
     return { ...inEffect, login };
   }
 
-  /** The URL of the callback never comes from the header Host, which the sender of a request chooses. */
-  #flowAt({ url }: Site): FlowOptions {
+  #flowTo({ url }: Callback): FlowOptions {
     const { provider, login } = this.#withLogin();
-    return { provider, login, callbackUrl: new URL('oidc-callback', url), http: this.#ports.client };
+    return { provider, login, callbackUrl: url, http: this.#ports.client };
   }
 }

@@ -31,7 +31,11 @@ const usualGrants = [
 
 async function open(t: TestContext, grants: readonly object[] = usualGrants, failure = '') {
   const provider = { keys: [first.jwk], failure, fetchesCount: 0 };
-  const address = await serve(t, ({ url }, response) => {
+  const address = await serve(t, ({ url, headers }, response) => {
+    // As Kubernetes does.
+    if (url === '/keys' && !headers.accept?.includes('application/jwk-set+json'))
+      return void response.writeHead(406).end();
+    if (provider.failure === 'guarded') return void response.writeHead(403).end();
     if (url === '/keys') provider.fetchesCount++;
     if (provider.failure === 'silence') return;
     if (provider.failure === 'redirect') return void response.writeHead(302, { location: '/keys' }).end();
@@ -43,10 +47,12 @@ async function open(t: TestContext, grants: readonly object[] = usualGrants, fai
   });
   const issuer: string = `http://${address}`;
   const [clock, log] = [new SimClock(startSeconds * secondMs), new TestLog()];
-  const configOf = (given: readonly object[]) => {
+  const configOf = (given: readonly object[], more: object = {}) => {
     const tokens = [{ name: 'static', sha256: hashes.plain('a.static.token'), roles: ['admin'] }];
     return parseWebConfig(
-      JSON.stringify({ timbala: { tokens, oidc: { issuer, audiences: ['timbala', 'grafana'], grants: given } } }),
+      JSON.stringify({
+        timbala: { tokens, oidc: { issuer, audiences: ['timbala', 'grafana'], grants: given, ...more } },
+      }),
       'web.yml',
       String,
     );
@@ -92,8 +98,8 @@ async function open(t: TestContext, grants: readonly object[] = usualGrants, fai
       .filter(Boolean)
       .join(' ');
   };
-  const reload = (given: readonly object[]): void => gate.configure(configOf(given));
-  return { provider, clock, log, claimsOf, sign, outcomeOf, reload };
+  const reload = (...given: Parameters<typeof configOf>): void => gate.configure(configOf(...given));
+  return { gate, provider, clock, log, claimsOf, sign, outcomeOf, reload };
 }
 
 const carol = 'oidc:carol read {namespace="shop"}';
@@ -177,6 +183,90 @@ test('the first matching grant decides, and later ones of its kind add series', 
     if (typeof expected === 'string') assert.equal(outcome, `oidc:carol ${expected}`);
     else assert.match(outcome, expected);
   }
+});
+
+test('no later grant decides while it is unknown whether an earlier one matches', async (t) => {
+  const { sign, outcomeOf } = await open(t, [
+    { claims: { oid: 'boss' }, roles: ['admin'] },
+    { claims: { groups: 'contractors', tid: 'ours' }, roles: ['read'], series: ['{team="a"}'] },
+    { claims: { email: 'guest@example.com' }, roles: ['read'], series: ['{team="b"}'] },
+    { claims: { realm: { roles: 'visitor' } }, roles: ['read'], series: ['{team="c"}'] },
+    { claims: { staff: true }, roles: ['read', 'rules'] },
+  ]);
+  const leftOut = { _claim_names: { groups: 'src1' } };
+  const cases: readonly (readonly [object, RegExp])[] = [
+    [{}, /read,rules$/],
+    [leftOut, /^403 GRANT_UNCERTAIN: .*grants\.1 .*groups left out by the provider/],
+    [{ hasgroups: true }, /^403 GRANT_UNCERTAIN/],
+    [{ ...leftOut, groups: ['some'] }, /^403 GRANT_UNCERTAIN/],
+    [{ _claim_names: { realm: 'src1' } }, /^403 GRANT_UNCERTAIN: .*grants\.3 /],
+    [{ email: 'guest@example.com' }, /^403 GRANT_UNCERTAIN: .*without email_verified/],
+    [{ ...leftOut, staff: false }, /^403 GRANT_MISSING: .*groups left out by the provider/],
+    [{ ...leftOut, oid: 'boss' }, /admin$/],
+    [{ ...leftOut, tid: 'theirs' }, /read,rules$/],
+    [{ _claim_names: { address: 'src1' }, email: 'carol@example.com' }, /read,rules$/],
+  ];
+  for (const [claims, expected] of cases)
+    assert.match(await outcomeOf(await sign({ groups: undefined, tid: 'ours', staff: true, ...claims })), expected);
+});
+
+test('scopes are split at spaces, and no other claim is', async (t) => {
+  const ofClaims = [
+    { scope: 'metrics.write' },
+    { scp: 'Write' },
+    { scope: 'a b' },
+    { groups: 'ops' },
+    { of: { scope: 'x' } },
+  ];
+  const { sign, outcomeOf } = await open(
+    t,
+    ofClaims.map((claims) => ({ claims, roles: ['read'] })),
+  );
+  for (const claims of [
+    { scope: 'profile metrics.write email' },
+    { scp: 'Read Write' },
+    { scp: ['Write'] },
+    { scope: 'a b' },
+  ])
+    assert.equal(await outcomeOf(await sign(claims)), 'oidc:carol read');
+  for (const claims of [
+    { scope: 'metrics.write.all' },
+    { groups: 'former ops' },
+    { groups: ['ops team'] },
+    { of: { scope: 'x y' } },
+  ])
+    assert.match(await outcomeOf(await sign(claims)), /^403 GRANT_MISSING/);
+});
+
+test('the selectors of many grants count as one if they list values of one label', async (t) => {
+  const groups = Array.from({ length: 40 }, (_, index) => `g${index}`);
+  const seriesOf = (group: string): string[] => [`{namespace="${group}.live"}`, `{namespace="${group}"}`];
+  const { sign, outcomeOf } = await open(
+    t,
+    groups.map((group) => ({ claims: { groups: group }, roles: ['read'], series: seriesOf(group) })),
+  );
+  const outcome = await outcomeOf(await sign({ groups }));
+  assert.match(outcome, /^oidc:carol read \{namespace=~"[^ ]+"\}$/);
+  assert.equal(outcome.split('|').length, 80);
+});
+
+test('a token without an audience needs its client to be listed', async (t) => {
+  const { sign, outcomeOf, reload } = await open(t);
+  const ofClient = async (clientId: unknown, aud?: unknown) => outcomeOf(await sign({ aud, client_id: clientId }));
+  assert.match(await ofClient('timbala'), /^401 .*clients_without_audience does not list "timbala"/);
+  reload(usualGrants, { audiences: undefined, clients_without_audience: ['sender'] });
+  assert.equal(await ofClient('sender'), carol);
+  for (const [clientId, aud] of [
+    ['other'],
+    [['sender']],
+    [undefined],
+    ['sender', 'billing'],
+    ['sender', []],
+    ['other', 'sender'],
+  ])
+    assert.match(await ofClient(clientId, aud), /^401 .*audience \(aud\)/);
+  reload(usualGrants, { audiences: undefined, login: { client_id: 'timbala', client_secret: 'a' } });
+  assert.match(await ofClient('timbala', 'timbala'), /^401 .*audiences lists none/);
 });
 
 test('too many grants or selectors give 403 with the reason', async (t) => {
@@ -267,6 +357,7 @@ test('the keys are fetched every five minutes, and the last good ones outlast an
 
 for (const [failure, reason] of Object.entries({
   outage: /HTTP status 502/,
+  guarded: /HTTP status 403; the provider must serve this without a login/,
   silence: /within five seconds/,
   redirect: /redirects are not followed/,
   page: /not JSON/,
@@ -275,11 +366,12 @@ for (const [failure, reason] of Object.entries({
   'plain keys': /jwks_uri/,
 })) {
   test(`with a provider that fails from the start (${failure}), its tokens get 503, and others do not wait`, async (t) => {
-    const { sign, outcomeOf, clock, log } = await open(t, usualGrants, failure);
+    const { gate, sign, outcomeOf, clock, log } = await open(t, usualGrants, failure);
     const waiting = outcomeOf(await sign());
     assert.equal(await outcomeOf('a.static.token'), 'static admin');
     if (failure === 'silence') await clock.advance(5 * secondMs);
     assert.match(await waiting, /^503 PROVIDER_UNAVAILABLE/);
     assert.match(String(log.lines[0]?.fields['reason']), reason);
+    assert.match((await gate.providerFailure()) ?? '', reason);
   });
 }

@@ -3,6 +3,7 @@ import { decodeJwt, decodeProtectedHeader, errors, type JWTPayload, jwtVerify, t
 import { ApiError } from '../../../api/index.ts';
 import { errorMessage, kib, secondMs } from '../../../base/index.ts';
 import type { Clock } from '../../../ports/index.ts';
+import type { Recipients } from '../oidc-config.ts';
 import type { Provider, ProviderFacts } from './provider.ts';
 
 const tokenLengthMax = 32 * kib;
@@ -32,22 +33,17 @@ export const providerUnavailable = (what: string): ApiError =>
 /** Throws ApiError. */
 export async function verifyToken(
   token: string,
-  audiences: readonly string[],
+  recipients: Recipients,
   provider: Provider,
   clock: Clock,
 ): Promise<VerifiedToken> {
-  checkForm(token, provider.issuer);
-  const options = {
-    issuer: provider.issuer,
-    audience: [...audiences],
-    requiredClaims: ['exp', 'sub'],
-    clockTolerance: clockSkewSeconds,
-  };
+  checkRecipient(checkForm(token, provider.issuer), recipients);
+  const options = { issuer: provider.issuer, requiredClaims: ['exp', 'sub'], clockTolerance: clockSkewSeconds };
   let verified: VerifiedToken | undefined;
   const hasKey = async ({ keys }: ProviderFacts): Promise<boolean> => {
     const currentDate = new Date(clock.nowMs());
     const claims = await claimsOf(token, keys, { ...options, currentDate }).catch((error: unknown) => {
-      throw refusal(reasonOf(error, audiences, currentDate));
+      throw refusal(reasonOf(error, currentDate));
     });
     verified = claims && { claims: claims as TokenClaims, keys };
     return verified !== undefined;
@@ -61,8 +57,8 @@ export async function verifyToken(
   return verified;
 }
 
-/** What needs no key. A token of another provider thus causes no fetch. */
-function checkForm(token: string, issuer: string): void {
+/** What needs no key. A token of another provider thus causes no fetch. Returns the claims, whose signature is not verified yet. */
+function checkForm(token: string, issuer: string): JWTPayload {
   if (token.length > tokenLengthMax)
     throw refusal('the token has more than 32 KiB; let the provider put fewer claims into it');
   let [header, claims]: [{ typ?: unknown; alg?: unknown }, JWTPayload] = [{}, {}];
@@ -79,6 +75,20 @@ function checkForm(token: string, issuer: string): void {
     throw refusal(`the token's subject (sub) is not a text of 1 to ${subjectLengthMax} characters`);
   const isForLogout = typeof header.typ === 'string' && /logout\+jwt$/i.test(header.typ);
   if (isForLogout || Object.hasOwn(Object(events), logoutEvent)) throw refusal('the token is a logout token');
+  return claims;
+}
+
+function checkRecipient({ aud, client_id: clientId }: JWTPayload, { audiences, clientIds }: Recipients): void {
+  const isListed = (list: readonly string[], claim: unknown): boolean => list.some((each) => each === claim);
+  if (aud === undefined ? isListed(clientIds, clientId) : [aud].flat().some((each) => isListed(audiences, each)))
+    return;
+  if (aud === undefined && typeof clientId === 'string')
+    throw refusal(
+      `the token's audience (aud) is missing, and timbala.oidc.clients_without_audience does not list ${shown(clientId)}`,
+    );
+  const expected =
+    audiences.length > 0 ? `expected one of ${audiences.join(', ')}` : 'timbala.oidc.audiences lists none';
+  throw refusal(`the token's audience (aud) is ${shown(aud)}; ${expected}`);
 }
 
 /** Undefined if the set may lack the token's key. */
@@ -110,15 +120,13 @@ async function* keysFor(token: string, keys: ProviderFacts['keys']): AsyncGenera
 }
 
 /** The library also throws TypeErrors for bad input, such as a key that is too short. */
-function reasonOf(error: unknown, audiences: readonly string[], now: Date): string {
+function reasonOf(error: unknown, now: Date): string {
   if (error instanceof errors.JWSSignatureVerificationFailed) return "the token's signature is invalid";
   if (error instanceof errors.JOSENotSupported)
     return `the token's algorithm (alg) or header is not supported: ${error.message}`;
   if (!(error instanceof errors.JWTClaimValidationFailed || error instanceof errors.JWTExpired))
     return `the token is invalid: ${errorMessage(error)}`;
   const { claim, reason, payload } = error;
-  if (claim === 'aud')
-    return `the token's audience (aud) is ${shown(payload.aud)}; expected one of ${audiences.join(', ')}`;
   if (reason !== 'check_failed') return `the token's claim ${claim} is ${reason}`;
   const seconds = Math.abs(Math.round(Number(payload[claim]) - now.getTime() / secondMs));
   const what = claim === 'exp' ? `has expired (exp) ${seconds} s ago` : `is valid (${claim}) only in ${seconds} s`;

@@ -1,0 +1,47 @@
+// How a command logs in at a node: by a name and a password in its address, or by a token. No error quotes a secret.
+import { TimbalaError } from '../base/index.ts';
+import { readTextSync } from '../node/index.ts';
+import { type Environment, tokenVariables } from './command-options.ts';
+
+export interface Credentials {
+  readonly kind: 'password' | 'token';
+  /** Where the operator has given them, if that is not the address. */
+  readonly source?: string;
+  /** The value of the header. A file is read each time, because a JWT may expire during a long import. Throws CLUSTER_NOT_REACHED. */
+  authorization(): string;
+}
+
+const mistake = (what: string): TimbalaError => new TimbalaError('CLUSTER_NOT_REACHED', what);
+
+function ofToken(source: string, read: () => string): Credentials {
+  const authorization = (): string => {
+    const token = read()
+      .trim()
+      .replace(/^Bearer +/i, '');
+    if (/^[\x21-\x7e]+$/.test(token)) return `Bearer ${token}`;
+    throw mistake(
+      `${source} ${token === '' ? 'is empty' : 'has spaces, lines or other characters'}; it must hold one token and nothing else`,
+    );
+  };
+  // A mistake shows before the command does anything.
+  authorization();
+  return { kind: 'token', source, authorization };
+}
+
+const ofTokenFile = (path: string): Credentials => ofToken(path, () => readTextSync(path, 'CLUSTER_NOT_REACHED'));
+
+/**
+ * `pair` is the decoded `NAME:PASSWORD` of the URL. The address wins over the variables, because the two nodes of a comparison may need
+ * different logins. Undefined if none is given. Throws CLUSTER_NOT_REACHED.
+ */
+export function credentialsOf(url: URL, pair: string, environment: Environment): Credentials | undefined {
+  const named = url.searchParams.get('token_file');
+  if (named !== null && pair !== ':')
+    throw mistake('the address of the node has both a password and token_file; give only one');
+  if (named !== null) return ofTokenFile(named);
+  if (pair !== ':') return { kind: 'password', authorization: () => `Basic ${Buffer.from(pair).toString('base64')}` };
+  const [text, path] = [environment[tokenVariables.text], environment[tokenVariables.file]];
+  if (text && path) throw mistake(`both ${tokenVariables.text} and ${tokenVariables.file} are set; set only one`);
+  if (path) return ofTokenFile(path);
+  return text ? ofToken(tokenVariables.text, () => text) : undefined;
+}
