@@ -55,13 +55,6 @@ export function confinedFiles(files: OperatorFiles, { folder, furtherFolders }: 
   };
 }
 
-/** These discoveries act with the node's own rights: its sockets, and its role in the cloud. Throws if the settings have one. */
-export function refuseClosedDiscoveries(written: unknown): void {
-  const kind = ['docker_sd_configs', 'ec2_sd_configs'].find((key) => written instanceof Object && key in written);
-  if (kind)
-    throw new Error(`${kind}: this service discovery is not supported for the Operator; use the node's own file`);
-}
-
 /** Of a job, or of an entry of Alertmanagers. */
 export interface MaybeGenerated {
   /** Only if the Operator has written these settings. */

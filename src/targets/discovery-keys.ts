@@ -89,6 +89,14 @@ const consul = section({
 });
 export type ConsulSettings = z.output<typeof consul>;
 
+const targetFiles = section({
+  files: list(anyText.regex(/\.(?:json|ya?ml)$/i, 'expected a name that ends with .json, .yml or .yaml')),
+  /** Without effect: files are read every two seconds. */
+  refresh_interval: duration.optional(),
+});
+
+const http = section({ url: httpUrl, refresh_interval: durationOr(minuteMs), ...logInKeys });
+
 const dnsNames = section({
   names: list(anyText),
   type: anyText
@@ -135,22 +143,37 @@ export type Ec2Settings = z.output<typeof ec2>;
 /** Also the form of the files, and of the answers over HTTP. */
 export const targetGroups = list(section({ targets: list(anyText), labels: textMap }));
 
-/** To be spread into a job. Each kind has its source in the table of discovery/discoveries.ts. */
-export const discoveries = {
-  static_configs: targetGroups,
-  file_sd_configs: list(
-    section({
-      files: list(anyText.regex(/\.(?:json|ya?ml)$/i, 'expected a name that ends with .json, .yml or .yaml')),
-      /** Without effect: files are read every two seconds. */
-      refresh_interval: duration.optional(),
-    }),
-  ),
-  dns_sd_configs: list(dnsNames),
-  http_sd_configs: list(section({ url: httpUrl, refresh_interval: durationOr(minuteMs), ...logInKeys })),
-  kubernetes_sd_configs: list(kubernetes),
-  consul_sd_configs: list(consul),
-  docker_sd_configs: list(docker),
-  ec2_sd_configs: list(ec2),
+interface DiscoveryKind {
+  readonly keys: z.ZodType;
+  /**
+   * Whether the Prometheus Operator's jobs and Alertmanagers may use it. Anyone who can create a monitor writes those. So it must be false
+   * if the discovery acts with rights of the node that confined-files.ts does not withhold, such as a socket or a role in the cloud.
+   */
+  readonly isOpenToOperator: boolean;
+}
+
+/** Each kind has its source in the table of discovery/discoveries.ts. */
+const kinds = {
+  static_configs: { keys: targetGroups, isOpenToOperator: true },
+  file_sd_configs: { keys: list(targetFiles), isOpenToOperator: true },
+  dns_sd_configs: { keys: list(dnsNames), isOpenToOperator: true },
+  http_sd_configs: { keys: list(http), isOpenToOperator: true },
+  kubernetes_sd_configs: { keys: list(kubernetes), isOpenToOperator: true },
+  consul_sd_configs: { keys: list(consul), isOpenToOperator: true },
+  docker_sd_configs: { keys: list(docker), isOpenToOperator: false },
+  ec2_sd_configs: { keys: list(ec2), isOpenToOperator: false },
+} satisfies Record<`${string}_configs`, DiscoveryKind>;
+
+/** To be spread into a job. */
+export const discoveries = Object.fromEntries(Object.entries(kinds).map(([name, { keys }]) => [name, keys])) as {
+  readonly [Name in keyof typeof kinds]: (typeof kinds)[Name]['keys'];
 };
+
+/** Throws if these settings, which the Operator has written, have a discovery that is not open to it. */
+export function refuseClosedDiscoveries(written: unknown): void {
+  for (const [name, { isOpenToOperator }] of Object.entries(kinds))
+    if (!isOpenToOperator && written instanceof Object && name in written)
+      throw new Error(`${name}: this service discovery is not supported for the Operator; use the node's own file`);
+}
 
 export type DiscoveriesSettings = z.output<z.ZodObject<typeof discoveries>>;

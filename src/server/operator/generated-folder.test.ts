@@ -7,7 +7,7 @@ import { generatedYaml, mountConfig, mountVolume, ruleFileName } from '../../../
 import { scratchFolder } from '../../../test/scrape/support.ts';
 import { mib } from '../../base/index.ts';
 import { operatorFiles } from '../../node/index.ts';
-import { confinedFiles } from '../../targets/index.ts';
+import { confinedFiles, discoveries } from '../../targets/index.ts';
 import { parseNodeFile } from '../config-files/node-file.ts';
 import { generatedParser as parser } from './generated-file.ts';
 import { GeneratedFolder } from './generated-folder.ts';
@@ -57,6 +57,15 @@ test('a bad job is named by its object, and the others stay', async () => {
     assert.match(problems, /^PodMonitor shop\/b is left out: .*$/);
     assert.match(problems, reason);
   }
+});
+
+test('only the discoveries that lend no right of the node are open to the Operator', async () => {
+  const scrape_configs = Object.keys(discoveries).map((kind) => ({ job_name: kind, [kind]: [] }));
+  const { jobs } = await open().read({ scrape_configs });
+  assert.deepEqual(
+    jobs.map(({ job_name }) => job_name.split('_')[0]),
+    ['static', 'file', 'dns', 'http', 'kubernetes', 'consul'],
+  );
 });
 
 test('the Alertmanagers of the Operator are not discovered with the role of the node either', async () => {
