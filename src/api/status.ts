@@ -120,7 +120,15 @@ export function runtimeInfoHandler(read: () => Promise<RuntimeInfo>): HttpHandle
   };
 }
 
-/** Clients also look for the retention under the names of Prometheus's flags. */
+/** They are always on. Prometheus 3.16 needs no flag for the last two either, but a client that is older than that still looks for them. */
+const promqlFeatures = [
+  'promql-binop-fill-modifiers',
+  'promql-experimental-functions',
+  'promql-duration-expr',
+  'promql-extended-range-selectors',
+];
+
+/** Clients also look for the retention and the features of PromQL under the names of Prometheus's flags. */
 export function flagsHandler(
   flags: Readonly<Record<string, string>>,
   read: () => Promise<ShownRetention>,
@@ -129,6 +137,7 @@ export function flagsHandler(
     const { time, sizeBytes = 0 } = await read();
     return successAnswer({
       ...flags,
+      'enable-feature': promqlFeatures.join(','),
       'storage.tsdb.retention.size': sizeText(sizeBytes),
       'storage.tsdb.retention.time': time,
     });
