@@ -149,7 +149,9 @@ export const gateFiles = [
   'test/rules/replace.long.test.ts',
   'test/rules/sync.long.test.ts',
   'test/forward/node.long.test.ts',
+  'test/forward/outages.long.test.ts',
   'test/forward/receivers.long.test.ts',
   'test/forward/refusals.long.test.ts',
+  'test/forward/size-limits.long.test.ts',
   'test/scrape/double-scrapes.long.test.ts',
 ];

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { minuteMs } from '../base/index.ts';
-import { type Blame, blameOf, decide, type RequestAction, type RequestFacts } from './decision.ts';
+import { type Blame, blameOf, blamesAge, decide, type RequestAction, type RequestFacts } from './decision.ts';
 
 const responseOf = (status: number, text = '', hasRetryAfter = false) => ({ status, text, hasRetryAfter });
 
@@ -10,17 +10,21 @@ const first: RequestFacts = {
   pointsCount: 100,
   targetsCount: 10,
   maySearch: true,
+  mayHalve: true,
   record: 'none',
   failingMs: 0,
+  stalledMs: 0,
   triesCount: 1,
   proofsCount: 0,
   provenMs: -Infinity,
   areOthersAccepted: undefined,
+  isNewestJustAccepted: false,
 };
 const oneTarget = { targetsCount: 1 };
 const oneSample = { targetsCount: 1, pointsCount: 1 };
 const probed = { triesCount: 3, proofsCount: 1, provenMs: 0, areOthersAccepted: true };
 const proven = { ...probed, triesCount: 5, proofsCount: 3 };
+const lasting = { triesCount: 3, failingMs: minuteMs, stalledMs: minuteMs };
 const provenForLong = { ...proven, provenMs: 3 * minuteMs };
 
 test('what a response blames', () => {
@@ -36,6 +40,7 @@ test('what a response blames', () => {
     ['rate', 429, '', true],
     ['size', 413],
     ['size', 400, 'err-mimir-distributor-max-write-message-size'],
+    ['size', 400, 'cannot decompress snappy-encoded request with length 9: too big data size 99 exceeding 64 bytes'],
     ['samples', 400, 'out of bounds'],
     ['samples', 400, 'too old sample'],
     ['samples', 400, 'duplicate sample for timestamp'],
@@ -49,12 +54,58 @@ test('what a response blames', () => {
     ['request', 400, 'text format parsing error in line 1: invalid metric name'],
     ['request', 409, 'Conflict'],
     ['request', 422],
-    ['receiver', 0],
+    ['outage', 0],
+    ['outage', 502],
+    ['outage', 503, 'out of order sample'],
+    ['outage', 504],
+    ['receiver', 501],
     ['receiver', 403],
     ['receiver', 429, 'tenant is above active series limit'],
     ['receiver', 500, 'out of order sample'],
   ];
   for (const [blame, ...response] of table) assert.equal(blameOf(responseOf(...response)), blame, `${response}`);
+});
+
+test('words in quoted labels classify no response', () => {
+  const quotings = [
+    (word: string) => `series={__name__="up", job="${word}"}`,
+    (word: string) => `for series ${word.replaceAll(/\W/g, '_')}{${word.replaceAll(/\W/g, '_')}="a"}`,
+    (word: string) => `the sample is from series ${word.replaceAll(/\W/g, '_')}`,
+    (word: string) => `{"a.b", path="} \\" ${word}", error="${word}"}`,
+    (word: string) => `label: 'job', value: 'it's ${word}' series: 'up{query="a='b' ${word}"}'`,
+    (word: string) => `label value: "${word}" metric ${JSON.stringify(`up{job="${word}"}`)}`,
+    (word: string) => `{job=${word}}`,
+    (word: string) => `{"labels":{"error":"${word}"},"series":["a","${word}"],"metric":"${word}"}`,
+  ];
+  const wrappings = [
+    (text: string) => text,
+    (text: string) => JSON.stringify(text),
+    (text: string) => JSON.stringify({ status: 'error', error: text }),
+    (text: string) => `upstream says ${JSON.stringify({ errors: [text] })}`,
+    (text: string) => `level=warn err=${JSON.stringify(text)}`,
+  ];
+  const table: readonly (readonly [Blame, status: number, own: string, quoted: string])[] = [
+    ['samples', 400, 'timestamp too old', 'parser'],
+    ['samples', 400, 'out of bounds', 'too big data size'],
+    ['request', 400, 'no route', 'out-of-order'],
+    ['request', 409, 'busy', 'merge: conflict'],
+    ['rate', 429, 'rate limit', 'err-mimir-max-series'],
+    ['receiver', 429, 'over the quota', 'rate-limiter'],
+  ];
+  for (const [blame, status, own, quoted] of table) {
+    for (const quote of quotings) {
+      for (const wrap of wrappings) {
+        const text = wrap(`${own}: ${quote(quoted)}`);
+        assert.equal(blameOf(responseOf(status, wrap(`${quote(quoted)} ${own}`))), blame, `reversed: ${text}`);
+        // The node keeps only the beginning of a response.
+        const cuts = Array.from(text.matchAll(new RegExp(quoted, 'g')), ({ index }) => text.slice(0, index) + quoted);
+        for (const each of [text, ...cuts]) assert.equal(blameOf(responseOf(status, each)), blame, each);
+      }
+    }
+  }
+  const cutByMimir = `label name length exceeds the limit, series: 'up{job="pars' (err-mimir-label-name-too-long)`;
+  assert.equal(blameOf(responseOf(400, cutByMimir)), 'samples');
+  assert.deepEqual(['too old: {a="b"}', 'invalid label: {a="too old"}'].map(blamesAge), [true, false]);
 });
 
 test('what follows a response', () => {
@@ -63,6 +114,11 @@ test('what follows a response', () => {
     ['wait', 404, '', { ...provenForLong, ...oneSample }],
 
     ['wait', 429, 'rate limit', { ...provenForLong, ...oneSample, record: 'refused' }],
+    ['wait', 429, 'rate limit', { ...lasting, failingMs: 0 }],
+    ['wait', 429, 'rate limit', { ...lasting, stalledMs: 0 }],
+    ['probe', 429, 'rate limit', lasting],
+    ['wait', 429, 'rate limit', { ...lasting, areOthersAccepted: false }],
+    ['halve', 429, 'rate limit', { ...lasting, ...probed }],
     ['drop', 429, 'rate limit', { retriesOn429: false }],
     ['drop', 429, '', { retriesOn429: false }],
     ['search', 429, 'err-mimir-max-active-series', { retriesOn429: false }],
@@ -79,8 +135,19 @@ test('what follows a response', () => {
     ['wait', 400, '', { triesCount: 0, areOthersAccepted: false }],
     ['search', 400, '', probed],
     ['confirm', 400, '', { ...probed, ...oneTarget }],
-    ['drop', 400, '', { ...proven, ...oneTarget }],
-    ['drop', 400, '', { ...proven, maySearch: false }],
+    ['halve', 400, '', { ...proven, ...oneTarget }],
+    ['halve', 400, '', { ...proven, maySearch: false }],
+    ['halve', 400, '', { ...probed, record: 'refused' }],
+    ['drop', 400, '', { ...proven, ...oneTarget, mayHalve: false }],
+    ['drop', 400, '', { ...proven, ...oneSample }],
+    ['drop', 400, '', { ...probed, ...oneSample, record: 'refused' }],
+    ['confirm', 400, '', { ...proven, ...oneSample, record: 'refused', isNewestJustAccepted: true }],
+
+    ['wait', 503, '', { triesCount: 3 }],
+    ['probe', 503, '', lasting],
+    ['wait', 503, '', { ...lasting, areOthersAccepted: false }],
+    ['halve', 504, '', { ...lasting, ...probed }],
+    ['wait', 502, '', { ...lasting, ...provenForLong, ...oneSample }],
 
     ['halve', 413, '', { maySearch: false }],
     ['wait', 413, '', oneSample],
@@ -105,6 +172,18 @@ test('what follows a response', () => {
       action,
       JSON.stringify([status, text, facts]),
     );
+});
+
+test('nothing drops samples after a missing response, 502, 503, 504 or a 429 for the rate', () => {
+  for (const response of [
+    ...[0, 502, 503, 504].map((status) => responseOf(status, 'too old')),
+    responseOf(429, '', true),
+  ])
+    for (const record of ['none', 'suspected', 'refused'] as const)
+      for (const size of [{}, oneTarget, oneSample]) {
+        const facts = { ...first, ...lasting, ...provenForLong, ...size, maySearch: false, mayHalve: false, record };
+        assert.notEqual(decide(response, facts), 'drop', `${response.status} ${record}`);
+      }
 });
 
 test('no status drops samples by itself, however long it lasts', () => {

@@ -2,19 +2,21 @@
 //
 //   1. A response that does not depend on the samples loses none. In doubt, they are kept.
 //   2. A 429 for the rate is retried, unless the entry says `retry_on_http_429: false`.
-//   3. Nothing that is refused for its content stops the entry for good.
+//   3. A missing response, 502, 503 and 504 say that a server is down, which may be one shard of many. They never drop samples, even if
+//      others are accepted meanwhile. Any other refusal of some samples ends with their drop, so that it does not stop the entry for good.
 //   4. Refusals add few requests. What those can't clear is dropped.
 //
 // A status alone rarely tells whether the samples are at fault: VictoriaMetrics answers 400 to a wrong path, and a firewall 403 to a label
 // value. So either the text names a fault of samples, or *probes* show that the receiver accepts others while it refuses these.
 import { minuteMs, secondMs } from '../base/index.ts';
+import { ownWordsOf } from './own-words.ts';
 
 /** Behind a load balancer, a few tries in a row reach different servers. They cost less than a probe, which may arrive twice. */
 const triesBeforeProbe = 3;
 /** Most failures of a receiver are over by then. */
-const hiccupMsMax = 10 * secondMs;
+export const hiccupMsMax = 10 * secondMs;
 const proofsMin = 3;
-/** A part of a receiver can be down while the rest accepts samples, as during a rolling restart. */
+/** Some receivers respond with 500 while a part of them is down, as during a rolling restart. */
 export const partialOutageMsMax = 3 * minuteMs;
 
 export interface WriteResponse {
@@ -31,10 +33,14 @@ export interface RequestFacts {
   readonly targetsCount: number;
   /** Whether the budget allows a search for the refused target. */
   readonly maySearch: boolean;
+  /** Whether the budget allows halving it in place of a drop. */
+  readonly mayHalve: boolean;
   /** Whether all its targets have lately lost samples to this status. `refused`: each one alone, and it has not recovered. */
   readonly record: 'none' | 'suspected' | 'refused';
-  /** Since its first failure. */
+  /** Since its first failure with this blame. */
   readonly failingMs: number;
+  /** Since the receiver has last accepted a request that was not a probe. */
+  readonly stalledMs: number;
   /** The failures in a row, since the last probe that failed too. */
   readonly triesCount: number;
   /** How many of them were followed by other samples that the receiver accepted, and how long ago the first was. */
@@ -42,6 +48,8 @@ export interface RequestFacts {
   readonly provenMs: number;
   /** Whether other samples were accepted after this response. Undefined until that has been tried. */
   readonly areOthersAccepted: boolean | undefined;
+  /** Whether the receiver has accepted a newest sample as a probe, and the request has not been retried since. */
+  readonly isNewestJustAccepted: boolean;
 }
 
 /**
@@ -51,10 +59,11 @@ export interface RequestFacts {
 export type RequestAction = 'done' | 'probe' | 'wait' | 'confirm' | 'halve' | 'search' | 'drop';
 
 /** What a response blames. `request` and `receiver` are guesses: both may turn out to mean the samples. */
-export type Blame = 'nothing' | 'setup' | 'rate' | 'size' | 'samples' | 'request' | 'receiver';
+export type Blame = 'nothing' | 'setup' | 'outage' | 'rate' | 'size' | 'samples' | 'request' | 'receiver';
 
 /** These are about the URL, the headers, the account or the connection. */
 const setupStatuses = new Set([401, 402, 404, 405, 406, 407, 408, 410, 411, 414, 415, 417, 421, 425, 426, 428, 431]);
+const outageStatuses = new Set([0, 502, 503, 504]);
 
 const anyOf = (...patterns: RegExp[]): RegExp => new RegExp(patterns.map(({ source }) => source).join('|'), 'i');
 
@@ -72,23 +81,23 @@ const otherProtocol = /\b(?:pars|decod|unmarshal)/i;
 /** Mimir has stored the known series. Thanos words its limit otherwise, and stores nothing. */
 const newSeriesLeftOut = /err-mimir-max-(?:active-)?series/;
 const rate = /\brate\b|rate.?limit|too many requests|slow down|throttl/i;
-const tooLarge = /err-mimir-distributor-max-write-(?:message|request-data-item)-size/;
+/** As Mimir and VictoriaMetrics word it. */
+const tooLarge =
+  /err-mimir-distributor-max-write-(?:message|request-data-item)-size|too big (?:data size|(?:un)?packed request)/;
 
-/** A server may quote the path that it does not know, and a path may have any word. */
-const withoutPaths = (text: string): string => text.replaceAll(/(?<![\w/])\/[^\s"']*/g, '');
-
-export const blamesAge = (text: string): boolean => anyOf(age).test(text);
+export const blamesAge = (text: string): boolean => anyOf(age).test(ownWordsOf(text));
 
 export function blameOf({ status, text, hasRetryAfter }: WriteResponse): Blame {
   if (status >= 200 && status < 300) return 'nothing';
-  if (status === 0 || status === 403 || status >= 500) return 'receiver';
+  if (outageStatuses.has(status)) return 'outage';
+  if (status === 403 || status >= 500) return 'receiver';
   if (status < 400 || setupStatuses.has(status)) return 'setup';
+  const words = ownWordsOf(text);
   if (status === 429) {
-    if (newSeriesLeftOut.test(text)) return 'samples';
-    return hasRetryAfter || rate.test(text) ? 'rate' : 'receiver';
+    if (newSeriesLeftOut.test(words)) return 'samples';
+    return hasRetryAfter || rate.test(words) ? 'rate' : 'receiver';
   }
-  if (status === 413 || tooLarge.test(text)) return 'size';
-  const words = withoutPaths(text);
+  if (status === 413 || tooLarge.test(words)) return 'size';
   // Thanos sums up several faults of samples in this one word.
   if (status === 409 && /: conflict\b/.test(words)) return 'samples';
   return faultOfSamples.test(words) && !otherProtocol.test(words) ? 'samples' : 'request';
@@ -99,7 +108,8 @@ export function decide(response: WriteResponse, facts: RequestFacts): RequestAct
   const blame = blameOf(response);
   if (blame === 'nothing') return 'done';
   if (response.status === 429 && !facts.retriesOn429 && blame !== 'samples') return 'drop';
-  if (blame === 'setup' || blame === 'rate') return 'wait';
+  if (blame === 'setup') return 'wait';
+  if (blame === 'rate' || blame === 'outage') return decideWithoutDrop(blame, facts);
 
   const isSearchable = facts.targetsCount > 1 && maySearch && record !== 'refused';
   const isDivisible = facts.pointsCount > 1;
@@ -113,12 +123,25 @@ export function decide(response: WriteResponse, facts: RequestFacts): RequestAct
     return isEarly && record !== 'refused' ? 'wait' : 'probe';
   }
   if (!areOthersAccepted) return 'wait';
-  if (record === 'refused') return 'drop';
+  // The receiver may have recovered just before that probe, and would then accept the backlog too.
+  if (facts.isNewestJustAccepted) return 'confirm';
   if (isSearchable) return 'search';
   if (mayBeOutage) {
-    // A timeout or a limit on the rate can let a small probe through, so the request must become as small before it is blamed.
+    // A limit on the rate can let a small probe through, so the request must become as small before it is blamed.
     if (isDivisible && facts.targetsCount === 1) return 'halve';
     if (facts.provenMs < partialOutageMsMax) return 'wait';
   }
-  return facts.proofsCount >= proofsMin ? 'drop' : 'confirm';
+  if (record !== 'refused' && facts.proofsCount < proofsMin) return 'confirm';
+  // The response may mean a limit on the size, in words that `tooLarge` lacks.
+  return blame === 'request' && isDivisible && facts.mayHalve ? 'halve' : 'drop';
+}
+
+/** A request that exceeds a timeout or the burst size fails for ever, so it is halved if a probe gets through. */
+function decideWithoutDrop(blame: 'rate' | 'outage', facts: RequestFacts): RequestAction {
+  const { pointsCount, failingMs, stalledMs, triesCount, areOthersAccepted } = facts;
+  // While a limit on the rate lets other requests through, halves would only add to their number.
+  const lastingMs = blame === 'rate' ? Math.min(failingMs, stalledMs) : failingMs;
+  if (lastingMs < hiccupMsMax) return 'wait';
+  if (areOthersAccepted === undefined) return triesCount < triesBeforeProbe ? 'wait' : 'probe';
+  return areOthersAccepted && pointsCount > 1 ? 'halve' : 'wait';
 }

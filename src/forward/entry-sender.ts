@@ -23,8 +23,10 @@ const roundBytesMin = 8 * mib;
 /** Of an entry's memory. The rest is for its cache. */
 const roundShareMax = 0.25;
 const metadataShare = 0.1;
-/** How far probes look beyond a round. Each target has had a scrape by then, and no receiver's head moves far ahead of the round. */
-const probedAhead = { durationMs: 5 * minuteMs, packedBytes: 4 * mib };
+/** How far old probes look beyond a round. Each target has had a scrape by then, and no receiver's head moves far ahead of the round. */
+const probedAheadMs = 5 * minuteMs;
+/** How much of the queue is read to find a probe. */
+const probedBytesMax = 4 * mib;
 /** A short failure, as during a restart of the receiver, needs no operator. */
 const quietMs = 10 * secondMs;
 
@@ -183,7 +185,10 @@ export class EntrySender {
     if (end === start) return this.#skipSegment('damaged');
     cursor.roundEnd = Math.max(cursor.roundEnd, end);
     this.#context.save();
-    const isSent = await receiver.send(round, stop.signal, () => this.#batchesFrom(end, lastMs, entry.tenant));
+    const isSent = await receiver.send(round, stop.signal, {
+      next: () => this.#batchesFrom(end, lastMs, entry.tenant),
+      newestFirst: () => this.#newestBatchesFrom(end, entry.tenant),
+    });
     if (!isSent || cursor.position !== start) return;
     void metadata.sendIfDue(stop.signal);
     if (this.#failure) this.#bottleneck = 'retries';
@@ -216,11 +221,17 @@ export class EntrySender {
 
   *#batchesFrom(start: number, startMs: number, tenant: string): Generator<Uint8Array> {
     const { queue } = this.#context;
-    const endMax = start + probedAhead.packedBytes;
+    const endMax = start + probedBytesMax;
     for (let position = start, read; position < endMax && (read = queue.read(position)); position = read.next) {
-      if (read.batch.queuedMs > startMs + probedAhead.durationMs) return;
+      if (read.batch.queuedMs > startMs + probedAheadMs) return;
       if (read.batch.tenant === tenant) yield unpackRequest(read.batch.packed);
     }
+  }
+
+  *#newestBatchesFrom(start: number, tenant: string): Generator<Uint8Array> {
+    const { queue } = this.#context;
+    for (const batch of queue.newestFirst(Math.max(start, queue.end - probedBytesMax)))
+      if (batch.tenant === tenant) yield unpackRequest(batch.packed);
   }
 
   #noteFailure(failure: RetriedFailure): void {

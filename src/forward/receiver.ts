@@ -1,25 +1,23 @@
 // Sends rounds to the receiver of an entry, and does what decision.ts makes of each response. Each sample of a round ends as accepted, or
 // is counted and reported. The parts of a request never overtake each other: halves go in turn, and targets share no series.
-import { minuteMs, secondMs } from '../base/index.ts';
+import { secondMs } from '../base/index.ts';
 import { type Clock, sleepUnlessAborted } from '../ports/index.ts';
 import { type Blame, blameOf, decide, type RequestAction } from './decision.ts';
 import { type EndpointResponse, failureOf, isAccepted, type ReceiverFailure, type WriteEndpoint } from './endpoint.ts';
+import { RequestEvidence } from './evidence.ts';
 import type { GapExtent } from './gaps.ts';
 import type { Points } from './point-list.ts';
-import { Prober } from './prober.ts';
+import { type LaterBatches, Prober } from './prober.ts';
 import { RefusedTargets } from './refused-targets.ts';
 import { RequestBudget } from './request-budget.ts';
 import type { SampleCounts, SendRound } from './round.ts';
 import type { ForwardEntry } from './settings/index.ts';
+import { SizeLimit } from './size-limit.ts';
 
 const backoffMsMin = secondMs / 4;
 const backoffMsMax = 30 * secondMs;
 /** For a target that is known to be refused, other samples count that were accepted so shortly before. That saves a probe each round. */
 const recentMs = 5 * secondMs;
-/** A receiver's limit on the size of requests may be raised, so it is tried again after this time. */
-const sizeLimitKeptMs = 10 * minuteMs;
-/** Without a 413, a smaller request has more likely failed by chance than for its size. */
-const guessedSizeLimitMin = 100;
 
 export interface RetriedFailure extends ReceiverFailure {
   readonly blame: Blame;
@@ -36,21 +34,23 @@ export interface ReceiverListener {
 interface Sending {
   readonly round: SendRound;
   readonly signal: AbortSignal;
+  /** Whether these points are a part of the request that is being halved in place of a drop. */
+  readonly isHalving: boolean;
 }
 
-/** What the failures of a request have shown so far. RequestFacts explains the counts. */
-interface Evidence {
-  triesCount: number;
-  proofsCount: number;
-  /** When it has first failed, and when the first proof was found; monotonic. */
-  failingSinceMs?: number;
-  provenSinceMs: number;
+/** A request that was not accepted. Its times are monotonic. */
+interface FailedRequest {
+  readonly points: Points;
+  readonly response: EndpointResponse;
+  readonly blame: Blame;
+  readonly sentMs: number;
+  readonly evidence: RequestEvidence;
 }
 
 /** `accepted`: as one request, at its first try. `settled`: each sample is accepted or counted. */
 type RequestEnd = 'accepted' | 'settled' | 'aborted';
 
-const noEvidence: Readonly<Evidence> = { triesCount: 0, proofsCount: 0, provenSinceMs: Infinity };
+const noLaterBatches: LaterBatches = { next: () => [], newestFirst: () => [] };
 
 export class RemoteReceiver {
   readonly #entry: ForwardEntry;
@@ -60,7 +60,11 @@ export class RemoteReceiver {
   readonly #budget: RequestBudget;
   readonly #prober: Prober;
   readonly #refused: RefusedTargets;
-  #sizeLimit = { pointsCount: Infinity, untilMs: -Infinity };
+  readonly #sizeLimit: SizeLimit;
+  /** Ends when the request that is being halved in place of a drop has ended. */
+  #halving: Promise<RequestEnd> | undefined;
+  /** When a request was last accepted that was not a probe. */
+  #deliveredMs = -Infinity;
   /** When a request was last accepted that had failed before. Until then, failures did not depend on the samples. */
   #recoveredMs = -Infinity;
   #wasAborted = false;
@@ -73,6 +77,7 @@ export class RemoteReceiver {
     this.#budget = new RequestBudget(clock);
     this.#prober = new Prober(endpoint, this.#budget, clock);
     this.#refused = new RefusedTargets(clock);
+    this.#sizeLimit = new SizeLimit(entry.queue_config.max_samples_per_send, clock);
   }
 
   /** When it has last accepted a sample; monotonic. */
@@ -82,16 +87,16 @@ export class RemoteReceiver {
 
   /**
    * Resolves to true when each point of the round is accepted or counted. After `signal`, it repeats no request, and resolves to false if
-   * one has failed. It always waits for those under way, so that no later round overtakes them. `laterBatches`: the WriteRequests that
-   * follow the round, in which probes may find other targets.
+   * one has failed. It always waits for those under way, so that no later round overtakes them.
    */
-  async send(round: SendRound, signal: AbortSignal, laterBatches = (): Iterable<Uint8Array> => []): Promise<boolean> {
-    this.#prober.beginRound(() => round.probes(laterBatches()));
+  async send(round: SendRound, signal: AbortSignal, laterBatches = noLaterBatches): Promise<boolean> {
+    this.#budget.beginRound();
+    this.#prober.beginRound(round, laterBatches);
     const groups = this.#groupsOf(round).flatMap((points, index) =>
       round.shardsOf(points).map((shard, place) => {
         // A full queue gives up round after round, and those must not hit a failing receiver faster than retries do.
         const isExtra = this.#wasAborted || (index > 0 && place === 0);
-        return this.#sendSlices(shard, noEvidence, isExtra, { round, signal });
+        return this.#sendSlices(shard, new RequestEvidence(), isExtra, { round, signal, isHalving: false });
       }),
     );
     this.#wasAborted = (await Promise.all(groups)).includes('aborted');
@@ -105,22 +110,21 @@ export class RemoteReceiver {
     return [...Map.groupBy(points, (point) => groups.get(list.targetOf(point))).values()];
   }
 
-  get #pointsMax(): number {
-    const { pointsCount, untilMs } = this.#sizeLimit;
-    const { max_samples_per_send: configured } = this.#entry.queue_config;
-    return this.#clock.monotonicMs() < untilMs ? Math.min(configured, pointsCount) : configured;
-  }
-
   /** `isExtra`: its first request would not be made without a refusal. */
-  async #sendSlices(points: Points, evidence: Evidence, isExtra: boolean, sending: Sending): Promise<RequestEnd> {
+  async #sendSlices(
+    points: Points,
+    evidence: RequestEvidence,
+    isExtra: boolean,
+    sending: Sending,
+  ): Promise<RequestEnd> {
     let end: RequestEnd = 'accepted';
     for (let first = 0; first < points.length;) {
       if (isExtra && first === 0) {
         await this.#budget.turn(sending.signal);
         if (sending.signal.aborted) return 'aborted';
       }
-      const slice = points.slice(first, first + this.#pointsMax);
-      const ofSlice = await this.#sendRequest(slice, { ...evidence, proofsCount: 0 }, sending);
+      const slice = points.slice(first, first + this.#sizeLimit.pointsMax);
+      const ofSlice = await this.#sendRequest(slice, evidence.forPart(), sending);
       if (ofSlice === 'aborted') return ofSlice;
       end = first === 0 ? ofSlice : 'settled';
       first += slice.length;
@@ -128,12 +132,18 @@ export class RemoteReceiver {
     return end;
   }
 
-  async #sendRequest(given: Points, evidence: Evidence, sending: Sending): Promise<RequestEnd> {
+  async #sendRequest(given: Points, evidence: RequestEvidence, sending: Sending): Promise<RequestEnd> {
     const { round, signal } = sending;
-    let points = given;
-    for (let backoffMs = backoffMsMin, isRetry = false; ; isRetry = true) {
+    // Each blame has its own backoff, so the refusals that follow a long outage are soon cleared up.
+    const backoffsMs = new Map<Blame, number>();
+    for (let points = given, isRetry = false; ; isRetry = true) {
       points = this.#youngAmong(points, round);
       if (points.length === 0) return 'settled';
+      // Other requests may have found out something about the receiver since the last try.
+      const parts = this.#prober.partsOf(points);
+      if (parts.length > 1 || points.length > this.#sizeLimit.pointsMax)
+        return this.#sendParts(parts, evidence, sending);
+      const sentMs = this.#clock.monotonicMs();
       const response = await this.#endpoint.post(round.list.bodyOf(points));
       const respondedMs = this.#clock.monotonicMs();
       if (isAccepted(response)) {
@@ -141,53 +151,65 @@ export class RemoteReceiver {
         if (isRetry) this.#recoveredMs = respondedMs;
         return isRetry ? 'settled' : 'accepted';
       }
-      const action = await this.#actionAfter(response, points, evidence, sending);
-      if (action === 'drop') return this.#drop(points, response, round);
-      if (action === 'halve') return this.#halve(points, response, evidence, sending);
-      if (action === 'search') return this.#search(points, evidence, sending);
-      const areOthersAccepted = evidence.proofsCount > 0;
-      this.#listener.onFailure({ ...failureOf(response), blame: blameOf(response), areOthersAccepted });
+      const blame = blameOf(response);
+      const failed = { points, response, blame, sentMs, evidence };
+      const action = await this.#actionAfter(failed, sending);
+      if (action === 'drop') return this.#drop(failed, round);
+      if (action === 'search') return this.#search(failed, sending);
+      if (action === 'halve') {
+        const end = await (blame === 'request' ? this.#halveInTurn(failed, sending) : this.#halve(failed, sending));
+        if (end) return end;
+      }
+      this.#listener.onFailure({ ...failureOf(response), blame, areOthersAccepted: evidence.proofsCount > 0 });
+      const backoffMs = backoffsMs.get(blame) ?? backoffMsMin;
+      backoffsMs.set(blame, Math.min(backoffMsMax, 2 * backoffMs));
       const pauseMs = Math.max(action === 'wait' ? backoffMs : 0, response.pauseMs);
-      backoffMs = Math.min(backoffMsMax, 2 * backoffMs);
-      await sleepUnlessAborted(this.#clock, Math.max(0, respondedMs + pauseMs - this.#clock.monotonicMs()), signal);
+      const retryMs = Math.max(respondedMs + pauseMs, this.#prober.pauseEndMs);
+      await sleepUnlessAborted(this.#clock, Math.max(0, retryMs - this.#clock.monotonicMs()), signal);
       await this.#budget.turn(signal);
       if (signal.aborted) return 'aborted';
     }
   }
 
+  async #sendParts(parts: readonly Points[], evidence: RequestEvidence, sending: Sending): Promise<RequestEnd> {
+    for (const [index, part] of parts.entries())
+      if ((await this.#sendSlices(part, evidence, index > 0, sending)) === 'aborted') return 'aborted';
+    return 'settled';
+  }
+
   /** Adds this failure to the evidence, with a probe if the decision needs one. */
-  async #actionAfter(
-    response: EndpointResponse,
-    points: Points,
-    evidence: Evidence,
-    { round, signal }: Sending,
-  ): Promise<RequestAction> {
+  async #actionAfter(failed: FailedRequest, { round, signal }: Sending): Promise<RequestAction> {
+    const { points, response, blame, sentMs, evidence } = failed;
     const targets = round.list.targetsOf(points);
     const record = this.#refused.recordOf(targets, response.status);
     const nowMs = this.#clock.monotonicMs();
-    const failingSinceMs = (evidence.failingSinceMs ??= nowMs);
+    evidence.noteFailure(blame, nowMs);
     const decideIf = (areOthersAccepted: boolean | undefined): RequestAction =>
       decide(response, {
-        ...evidence,
         retriesOn429: this.#entry.queue_config.retry_on_http_429,
         pointsCount: points.length,
         targetsCount: targets.length,
-        maySearch: this.#budget.maySearch(blameOf(response) === 'size' ? points.length : targets.length),
+        maySearch: this.#budget.maySearch(blame === 'size' ? points.length : targets.length),
+        mayHalve: this.#budget.mayHalve(record),
         record,
-        failingMs: nowMs - failingSinceMs,
+        failingMs: nowMs - evidence.failingSinceMs,
+        stalledMs: nowMs - this.#deliveredMs,
+        triesCount: evidence.triesCount,
+        proofsCount: evidence.proofsCount,
         provenMs: this.#clock.monotonicMs() - Math.max(evidence.provenSinceMs, this.#recoveredMs),
         areOthersAccepted,
+        isNewestJustAccepted: this.#prober.newestAcceptedMs >= sentMs,
       });
-    evidence.triesCount++;
     const action = decideIf(undefined);
     if (action !== 'probe') return action;
     // A receiver that asks for a pause gets no probe before it ends.
     if (response.pauseMs > 0 && record !== 'refused') await sleepUnlessAborted(this.#clock, response.pauseMs, signal);
-    const isProven = await this.#prober.acceptsAfter(record === 'refused' ? nowMs - recentMs : nowMs, signal);
-    const { proofsCount, provenSinceMs } = evidence;
-    const proven = { proofsCount: proofsCount + 1, provenSinceMs: Math.min(provenSinceMs, this.#clock.monotonicMs()) };
-    Object.assign(evidence, isProven ? proven : noEvidence);
-    return decideIf(isProven);
+    if (!(await this.#prober.acceptsAfter(record === 'refused' ? nowMs - recentMs : nowMs, blame, signal))) {
+      evidence.noteRefusedProbe();
+      return decideIf(false);
+    }
+    evidence.noteProof(this.#clock.monotonicMs());
+    return decideIf(true);
   }
 
   #youngAmong(points: Points, { list }: SendRound): Points {
@@ -201,15 +223,16 @@ export class RemoteReceiver {
 
   #accept(points: Points, { list }: SendRound): void {
     const samples = list.samplesAmong(points);
+    this.#deliveredMs = this.#clock.monotonicMs();
     this.#listener.counts.sent += samples.length;
     if (samples.length > 0) this.#prober.noteAccepted(list.bodyOf(samples.slice(-1)));
     if (!this.#refused.isEmpty) this.#refused.noteAccepted(list.targetsOf(points));
   }
 
-  #drop(points: Points, response: EndpointResponse, round: SendRound): RequestEnd {
+  #drop({ points, response, blame }: FailedRequest, round: SendRound): RequestEnd {
     const { list } = round;
     // With `retry_on_http_429: false`, a request is dropped although no target is at fault.
-    const isOfRate = response.status === 429 && blameOf(response) !== 'samples';
+    const isOfRate = response.status === 429 && blame !== 'samples';
     if (!isOfRate || this.#entry.queue_config.retry_on_http_429)
       this.#refused.noteDropped(list.targetsOf(points), response.status);
     const samples = list.samplesAmong(points);
@@ -219,26 +242,44 @@ export class RemoteReceiver {
     return 'settled';
   }
 
-  async #halve(points: Points, response: EndpointResponse, evidence: Evidence, sending: Sending): Promise<RequestEnd> {
+  /**
+   * Halves one request at a time in place of its drop, because the budget would take none of 16 parallel ones deep enough. Resolves to
+   * undefined if the request is to be retried instead, because the one before has found the limit or spent the budget.
+   */
+  async #halveInTurn(failed: FailedRequest, sending: Sending): Promise<RequestEnd | undefined> {
+    const { points, response } = failed;
+    if (!sending.isHalving) while (this.#halving) await this.#halving;
+    const record = this.#refused.recordOf(sending.round.list.targetsOf(points), response.status);
+    if (points.length > this.#sizeLimit.pointsMax || !this.#budget.mayHalve(record)) return undefined;
+    this.#budget.noteHalving(record);
+    if (sending.isHalving) return this.#halve(failed, sending);
+    this.#halving = this.#halve(failed, { ...sending, isHalving: true }).finally(() => (this.#halving = undefined));
+    return this.#halving;
+  }
+
+  async #halve({ points, response, blame, evidence }: FailedRequest, sending: Sending): Promise<RequestEnd> {
     const pointsCount = Math.ceil(points.length / 2);
-    if (this.#refused.recordOf(sending.round.list.targetsOf(points), response.status) !== 'none')
+    if (blame === 'size' && this.#refused.recordOf(sending.round.list.targetsOf(points), response.status) !== 'none')
       this.#budget.noteSplit();
     const first = await this.#sendSlices(points.slice(0, pointsCount), evidence, true, sending);
     if (first === 'aborted') return first;
+    // The first half uses up the burst, so the second one says nothing about its size.
+    if (first === 'accepted' && blame === 'rate') this.#sizeLimit.noteFit(pointsCount, 'guessed');
     const second = await this.#sendSlices(points.slice(pointsCount), evidence, true, sending);
-    const isForSize = blameOf(response) === 'size' || pointsCount >= guessedSizeLimitMin;
-    if (first === 'accepted' && second === 'accepted' && isForSize)
-      this.#sizeLimit = { pointsCount, untilMs: this.#clock.monotonicMs() + sizeLimitKeptMs };
+    if (first === 'accepted' && second === 'accepted')
+      this.#sizeLimit.noteFit(pointsCount, blame === 'size' ? 'named' : blame === 'request' ? 'proven' : 'guessed');
     return second === 'aborted' ? second : 'settled';
   }
 
-  async #search(points: Points, evidence: Evidence, sending: Sending): Promise<RequestEnd> {
+  async #search({ points, blame, evidence }: FailedRequest, sending: Sending): Promise<RequestEnd> {
     const { list } = sending.round;
     const targets = list.targetsOf(points);
     const firstHalf = new Set(targets.slice(0, targets.length >> 1));
     this.#budget.noteSplit();
-    const halves = Map.groupBy(points, (point) => firstHalf.has(list.targetOf(point))).values();
+    const halves = [...Map.groupBy(points, (point) => firstHalf.has(list.targetOf(point))).values()];
     const ends = await Promise.all(halves.map((half) => this.#sendSlices(half, evidence, true, sending)));
+    if (blame !== 'samples' && ends.every((end) => end === 'accepted'))
+      this.#sizeLimit.noteFit(Math.max(...halves.map(({ length }) => length)), 'guessed');
     return ends.includes('aborted') ? 'aborted' : 'settled';
   }
 }

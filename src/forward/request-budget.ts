@@ -1,6 +1,7 @@
 // Bounds the requests that refusals add to an entry: retries, probes, halves, and those of targets that are sent apart.
 import { secondMs } from '../base/index.ts';
 import { type Clock, sleepUnlessAborted } from '../ports/index.ts';
+import type { RequestFacts } from './decision.ts';
 
 /** With the burst, no minute has more than four a second. */
 const pace = { perSecond: 3, burstCount: 50 };
@@ -8,6 +9,12 @@ const pace = { perSecond: 3, burstCount: 50 };
 const searches = { perSecond: 1.5, burstCount: 100 };
 /** Targets that are known to be refused leave this much for new ones. */
 const searchReserveCount = 90;
+/** For halving in place of a drop. The burst takes a request of the usual size down to one sample. */
+const halvings = { perSecond: 1, burstCount: 90 };
+/** What targets that have lately lost samples may take of a full burst, so that the rest remains for new ones. */
+const halvingSpareCount = 24;
+/** The requests that one halving adds. Unless the target is known to be refused, they include the proofs. */
+const halvingCostOf = (record: RequestFacts['record']): number => (record === 'refused' ? 2 : 8);
 
 class TokenBucket {
   readonly #clock: Clock;
@@ -35,11 +42,19 @@ export class RequestBudget {
   readonly #clock: Clock;
   readonly #pace: TokenBucket;
   readonly #searches: TokenBucket;
+  readonly #halvings: TokenBucket;
+  /** A round gets only the tokens that are there when it begins, or a slow one could go on halving until each sample is alone. */
+  #halvingsOfRound = { grantedCount: 0, spentCount: 0 };
 
   constructor(clock: Clock) {
     this.#clock = clock;
     this.#pace = new TokenBucket(clock, pace);
     this.#searches = new TokenBucket(clock, searches);
+    this.#halvings = new TokenBucket(clock, halvings);
+  }
+
+  beginRound(): void {
+    this.#halvingsOfRound = { grantedCount: this.#halvings.take(0), spentCount: 0 };
   }
 
   /** Resolves when one more request may leave, or after `signal`. */
@@ -57,6 +72,18 @@ export class RequestBudget {
 
   noteSplit(): void {
     this.#searches.take(2);
+  }
+
+  mayHalve(record: RequestFacts['record']): boolean {
+    const { grantedCount, spentCount } = this.#halvingsOfRound;
+    // A known target waits for a full burst, because a token at a time would never take it deep enough.
+    const spareCount = grantedCount === halvings.burstCount ? halvingSpareCount : 0;
+    return spentCount + halvingCostOf(record) <= (record === 'none' ? grantedCount : spareCount);
+  }
+
+  noteHalving(record: RequestFacts['record']): void {
+    this.#halvings.take(halvingCostOf(record));
+    this.#halvingsOfRound.spentCount += halvingCostOf(record);
   }
 
   /** Takes one request to see whether a refused target has recovered, if one is spare. */

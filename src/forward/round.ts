@@ -30,6 +30,14 @@ export const newSampleCounts = () => ({
 });
 export type SampleCounts = ReturnType<typeof newSampleCounts>;
 
+/** A request with one sample, which is newer than the backlog of its series. */
+export interface NewestProbe {
+  readonly body: Uint8Array;
+  readonly shardKey: number;
+  readonly target: number;
+  readonly timeMs: number;
+}
+
 export class SendRound {
   readonly list = new PointList();
   readonly #entry: ForwardEntry;
@@ -155,9 +163,10 @@ export class SendRound {
 
   /**
    * Bodies with the oldest unsent sample of one series: a few from all over the round, and then one of each further target in the batches
-   * that follow it. The receiver may refuse all that the round has.
+   * that follow it. The receiver may refuse all that the round has. No later sample is from the future, because it would move the
+   * receiver's time ahead.
    */
-  *probes(laterBatches: Iterable<Uint8Array>): Generator<Uint8Array> {
+  *probes(laterBatches: Iterable<Uint8Array>, nowMs: number): Generator<Uint8Array> {
     const { list } = this;
     const bySeries = Map.groupBy(list.samplesAmong(this.#points), (point) => list.shardKeyOf(point));
     const oldest = [...bySeries.values()].map((points) => points.slice(0, 1));
@@ -169,13 +178,31 @@ export class SendRound {
     const [seen, later] = [new Set(list.targetsOf(this.#points)), new PointList()];
     for (const batch of laterBatches) {
       for (const point = new PointReader(batch); point.next();) {
-        if (point.kind === 'metadata') continue;
+        if (point.kind === 'metadata' || point.timeMs > nowMs) continue;
         const series = this.#cache.find(point.view, point.labelsStart, point.start);
         if (typeof series === 'string' || seen.has(series.target)) continue;
         seen.add(series.target);
         later.clear();
         if (point.kind === 'float') yield later.bodyOf([later.add(point, series)]);
       }
+    }
+  }
+
+  /** The last sample of each batch that the entry would send, and none from the future. A scrape ends with the node's own series. */
+  *newestProbes(batches: Iterable<Uint8Array>, nowMs: number): Generator<NewestProbe> {
+    const list = new PointList();
+    for (const batch of batches) {
+      let last: number | undefined;
+      for (const point = new PointReader(batch); point.next();) {
+        if (point.kind !== 'float' || point.timeMs > nowMs) continue;
+        const series = this.#cache.find(point.view, point.labelsStart, point.start);
+        if (typeof series === 'string') continue;
+        list.clear();
+        last = list.add(point, series);
+      }
+      if (last === undefined) continue;
+      const [shardKey, target, timeMs] = [list.shardKeyOf(last), list.targetOf(last), list.timeMsOf(last)];
+      yield { body: list.bodyOf([last]), shardKey, target, timeMs };
     }
   }
 }

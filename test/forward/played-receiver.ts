@@ -1,10 +1,19 @@
-// A receiver that is as strict as Prometheus about order, and that stores all of a request, some of it or nothing.
+// A receiver that is as strict as Prometheus about order, and that stores all of a request, some of it or nothing. It may have shards, and
+// a limit on the age of samples.
 import assert from 'node:assert/strict';
 import type { WrittenSample } from '../../sim/scrape/written.ts';
 import { secondMs } from '../../src/base/index.ts';
 import { ForwardSite, type SiteResponse } from './site.ts';
 
 export const outOfOrder = { status: 400, body: 'out of order sample' };
+
+interface MadeSample {
+  /** Such as `up t1`. */
+  readonly series: string;
+  readonly instance: string;
+  readonly timeMs: number;
+  readonly isBad: boolean;
+}
 
 export class PlayedReceiver {
   readonly site: ForwardSite;
@@ -13,10 +22,17 @@ export class PlayedReceiver {
   /** The response to a request with a sample of the metric `bad`. */
   refusal: SiteResponse = outOfOrder;
   storesSome = false;
+  /** The response to a request with a series whose shard is down. The other shards store their series. */
+  shardOf: (series: string) => SiteResponse | undefined = () => undefined;
+  ageLimit = { ageMsMax: Infinity, response: 400 as SiteResponse };
+  /** So many series may get a sample ahead of their backlog. */
+  overtakenMax = 0;
+  readonly overtaken = new Set<string>();
   repeatedCount = 0;
-  readonly #made = new Map<string, { readonly instance: string; readonly timeMs: number; readonly isBad: boolean }>();
+  readonly #made = new Map<string, MadeSample>();
   readonly #stored = new Set<string>();
   readonly #newestMs = new Map<string, number>();
+  readonly #scrapesMs: number[] = [];
 
   constructor(entry: object = {}) {
     this.site = new ForwardSite({ central: entry });
@@ -29,24 +45,31 @@ export class PlayedReceiver {
       const key = `${series} ${timeMs}`;
       const isLate = timeMs < (this.#newestMs.get(series) ?? 0);
       const { isBad } = this.#made.get(key) ?? assert.fail(`${key} was never scraped`);
-      return { series, timeMs, key, isLate, isBad };
+      const isOld = timeMs < this.site.clock.nowMs() - this.ageLimit.ageMsMax;
+      return { series, timeMs, key, isLate, isBad, isOld, shardFailure: this.shardOf(series) };
     });
     const away = this.turnsAway(samples);
     if (away) return away;
-    assert.deepEqual(
-      all.filter(({ isLate, key }) => isLate && !this.#stored.has(key)),
-      [],
-      'samples were overtaken',
-    );
-    const refusal = all.some(({ isBad }) => isBad) ? this.refusal : all.some(({ isLate }) => isLate) && outOfOrder;
-    for (const { series, timeMs, key, isLate, isBad } of refusal && !this.storesSome ? [] : all) {
+    for (const { series, key, isLate, isOld } of all)
+      if (isLate && !isOld && !this.#stored.has(key)) this.overtaken.add(series);
+    assert.ok(this.overtaken.size <= this.overtakenMax, `samples were overtaken: ${[...this.overtaken]}`);
+    const refusal =
+      (all.some(({ isBad }) => isBad) && this.refusal) ||
+      (all.some(({ isOld }) => isOld) && this.ageLimit.response) ||
+      (all.some(({ isLate }) => isLate) && outOfOrder);
+    for (const { series, timeMs, key, isLate, isBad, isOld, shardFailure } of refusal && !this.storesSome ? [] : all) {
       if (this.#stored.has(key)) this.repeatedCount++;
-      if (isBad || isLate) continue;
+      if (isBad || isLate || isOld || shardFailure) continue;
       this.#stored.add(key);
       this.#newestMs.set(series, timeMs);
     }
     // The site keeps what gets 204, which long plays have no use for.
-    return refusal || 200;
+    return all.find(({ shardFailure }) => shardFailure)?.shardFailure ?? (refusal || 200);
+  }
+
+  /** Whether this request has only one sample, which is not older than the last but one of the scrapes. */
+  isNewestProbe(samples: readonly WrittenSample[]): boolean {
+    return samples.length === 1 && samples.every(({ timeMs }) => timeMs >= (this.#scrapesMs.at(-2) ?? Infinity));
   }
 
   /** Scrapes the targets `t0`, `t1` and so on. `isBad`: whether a scrape has the metric `bad` too. */
@@ -60,10 +83,16 @@ export class PlayedReceiver {
     const instances = Array.from({ length: targetsCount }, (_, target) => `t${target}`);
     for (let passedMs = 0; passedMs < durationMs; passedMs += intervalMs) {
       const timeMs = site.clock.nowMs();
+      this.#scrapesMs.push(timeMs);
       const lists = instances.map((instance, target) => {
         const names = isBad(target) ? ['m', 'bad', 'up'] : ['m', 'up'];
         for (const name of names)
-          this.#made.set(`${name} ${instance} ${timeMs}`, { instance, timeMs, isBad: name === 'bad' });
+          this.#made.set(`${name} ${instance} ${timeMs}`, {
+            series: `${name} ${instance}`,
+            instance,
+            timeMs,
+            isBad: name === 'bad',
+          });
         return names;
       });
       site.add(lists, { instances });
@@ -71,17 +100,21 @@ export class PlayedReceiver {
     }
   }
 
-  /** The targets of which a sample is missing that the receiver would have taken. Asserts that gaps name each missing sample. */
-  lackingTargets(): string[] {
+  /** The samples that are missing, apart from those of the metric `bad`. Asserts that gaps name each missing sample. */
+  lackingSamples(): MadeSample[] {
     const { gaps } = this.site.forwarder.report();
     const missing = [...this.#made].flatMap(([key, sample]) => (this.#stored.has(key) ? [] : sample));
-    const isListed = ({ instance, timeMs }: (typeof missing)[number]): boolean =>
+    const isListed = ({ instance, timeMs }: MadeSample): boolean =>
       gaps.some(
         ({ fromMs, toMs, selectors }) =>
           timeMs >= fromMs && timeMs <= toMs && (selectors?.includes(`{job="j",instance="${instance}"}`) ?? true),
       );
     assert.deepEqual(missing.filter((sample) => !isListed(sample)).slice(0, 3), [], 'samples are lost without a gap');
-    return [...new Set(missing.flatMap(({ instance, isBad }) => (isBad ? [] : instance)))];
+    return missing.filter(({ isBad }) => !isBad);
+  }
+
+  lackingTargets(): string[] {
+    return [...new Set(this.lackingSamples().map(({ instance }) => instance))];
   }
 
   /** The most requests within any minute. */

@@ -6,8 +6,6 @@ import { testRandom } from '../support/seeds.ts';
 import { PlayedReceiver } from './played-receiver.ts';
 import { ForwardSite } from './site.ts';
 
-const names = (count: number): string[] => Array.from({ length: count }, (_, index) => `m${index}`);
-
 test('a new series at the limit of a Mimir delays nothing, and nothing is sent twice once its target is known', async () => {
   const receiver = new PlayedReceiver();
   Object.assign(receiver, { storesSome: true, refusal: { status: 429, body: 'err-mimir-max-active-series' } });
@@ -46,7 +44,7 @@ test('refusals that hit other targets each time stay within the budget, and the 
   }
 });
 
-test('a 5xx drops a sample only after others were accepted for minutes, and later ones at once', async () => {
+test('a 500 drops a sample only after others were accepted for minutes, and later ones at once', async () => {
   const receiver = new PlayedReceiver();
   receiver.refusal = 500;
   await receiver.scrape(3, 3 * minuteMs, (target) => target === 1);
@@ -56,9 +54,9 @@ test('a 5xx drops a sample only after others were accepted for minutes, and late
   assert.deepEqual([receiver.lackingTargets(), receiver.site.entry.delayMs], [['t1'], 0]);
 });
 
-test('a part of the receiver that is down for two minutes costs nothing', async () => {
+test('a part of the receiver that responds with 500 for two minutes costs nothing', async () => {
   const receiver = new PlayedReceiver();
-  receiver.turnsAway = (samples) => (samples.some(({ labels }) => labels.get('instance') === 't1') ? 503 : undefined);
+  receiver.turnsAway = (samples) => (samples.some(({ labels }) => labels.get('instance') === 't1') ? 500 : undefined);
   await receiver.scrape(3, 2 * minuteMs);
   receiver.turnsAway = () => undefined;
   await receiver.scrape(3, minuteMs);
@@ -97,20 +95,6 @@ test('a receiver that accepts only empty requests, or only some at random, loses
   }
 });
 
-test('a limit on the rate loses nothing, although it lets probes through and does not name itself', async () => {
-  const site = new ForwardSite({ central: { queue_config: { max_samples_per_send: 50 } } });
-  let [tokens, countedMs] = [0, site.clock.nowMs()];
-  site.respond = ({ length }) => {
-    tokens = Math.min(40, tokens + (site.clock.nowMs() - countedMs) / secondMs);
-    countedMs = site.clock.nowMs();
-    if (length > tokens) return 429;
-    tokens -= length;
-    return 204;
-  };
-  await site.scrape(1, names(400), 30 * minuteMs);
-  assert.deepEqual([site.counts, site.gapReasons], [{ sent: 400 }, []]);
-});
-
 test('with retry_on_http_429: false, a 429 drops the request into a gap', async () => {
   const receiver = new PlayedReceiver({ queue_config: { retry_on_http_429: false } });
   receiver.turnsAway = () => ({ status: 429, body: 'rate limit' });
@@ -121,15 +105,6 @@ test('with retry_on_http_429: false, a 429 drops the request into a gap', async 
     [receiver.lackingTargets().length, receiver.site.counts, receiver.site.requests.length],
     [3, { sent: 12, rejected: 12 }, 4],
   );
-});
-
-test('a limit on the size of requests is learnt, and costs no sample', async () => {
-  const site = new ForwardSite();
-  let refusedCount = 0;
-  site.respond = ({ length }) => (length > 30 && ++refusedCount ? 413 : 204);
-  await site.scrape(10, names(200), 5 * secondMs);
-  assert.deepEqual(site.counts, { sent: 2000 });
-  assert.ok(refusedCount < 6, `${refusedCount}`);
 });
 
 test('the page Status says that samples are kept in doubt, and where a redirect leads', async () => {

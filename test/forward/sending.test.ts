@@ -3,9 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gib, hourMs, kib, mib, minuteMs, secondMs } from '../../src/base/index.ts';
 import { forwardProblems } from '../../src/server/forward/problems.ts';
-import { ForwardSite, startMs } from './site.ts';
+import { ForwardSite, names, startMs } from './site.ts';
 
-const names = (count: number): string[] => Array.from({ length: count }, (_, index) => `m${index}`);
 const acceptedBy = (site: ForwardSite): string[] =>
   site.accepted.get('central')?.map(({ labels }) => String(labels)) ?? [];
 

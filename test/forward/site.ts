@@ -16,6 +16,8 @@ import { oneSample, TestLog } from '../fixtures/server/node.ts';
 
 export const startMs = Date.UTC(2026, 0, 1);
 
+export const names = (count: number): string[] => Array.from({ length: count }, (_, index) => `m${index}`);
+
 /** Each entry has its name as its host, unless it has a URL. */
 export const forwarding = (entries: Readonly<Record<string, object>>) => ({
   remote_write: Object.entries(entries).map(([name, entry]) => ({ name, url: `http://${name}`, ...entry })),

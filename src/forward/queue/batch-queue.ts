@@ -14,6 +14,8 @@ const segmentBytesMax = 16 * mib;
 const nearlyFullBytes = gib;
 /** Other writers can take some space before the queue looks again. */
 const marginBytesMax = 256 * mib;
+/** Records can be read only forwards, so the queue remembers where so many of the latest appends began. */
+const appendStartsMax = 1024;
 
 interface Segment {
   readonly start: number;
@@ -45,6 +47,8 @@ export class BatchQueue {
   readonly #unsynced = new Set<Segment>();
   /** The end of the last segment that was dropped from memory. Files before it are kept, so it can leave a hole. */
   #droppedEnd = 0;
+  /** The positions at which the latest calls of `append` began, oldest first. */
+  readonly #appendStarts: number[] = [];
 
   /** `knownEnd`: the end that was last saved. A power failure may have lost the batches before it. Throws the errors of the disk. */
   constructor(disk: Disk, knownEnd: number, memoryBytesMax: number) {
@@ -89,6 +93,7 @@ export class BatchQueue {
       this.#freeMemory(bytes.length);
       this.#segments.push({ ...fresh, sizeBytes: bytes.length, bytes });
     }
+    if (this.#appendStarts.push(this.end) > appendStartsMax) this.#appendStarts.shift();
     this.end += bytes.length;
   }
 
@@ -160,6 +165,19 @@ export class BatchQueue {
   /** Where the segment after this position begins, and when. The time is undefined if there is none yet. */
   after(position: number): { readonly start: number; readonly firstMs?: number } {
     return this.#segments.find(({ start }) => start > position) ?? { start: this.end };
+  }
+
+  /** The latest batches that this process has queued from this position on, newest first. Throws as `read` does. */
+  *newestFirst(positionMin: number): Generator<QueuedBatch> {
+    let { end } = this;
+    for (const start of this.#appendStarts.toReversed()) {
+      if (end <= positionMin) return;
+      const batches: QueuedBatch[] = [];
+      for (let position = start, read; position < end && (read = this.read(position)); position = read.next)
+        if (position >= positionMin) batches.push(read.batch);
+      yield* batches.toReversed();
+      end = start;
+    }
   }
 
   /** Undefined if the batch was dropped or damaged. Throws DISK_UNAVAILABLE, after which it should be read again. */

@@ -61,14 +61,20 @@ function gapProblem(gap: ForwardGap, rejection: string | undefined, path: string
 function failureRemedy({ blame, areOthersAccepted }: RetriedFailure): string {
   const queued = 'Samples are queued, and the node retries automatically.';
   if (blame === 'rate') return `Raise the receiver's limit on the rate, or lower max_samples_per_send. ${queued}`;
-  const limit = `${partialOutageMsMax / minuteMs} minutes`;
-  if (areOthersAccepted)
-    return `The receiver accepts other samples. If it refuses these for ${limit}, they become a gap.`;
+  if (areOthersAccepted && blame === 'outage') {
+    const way = 'If the receiver is healthy but fails on certain series, drop those with write_relabel_configs.';
+    return `The receiver accepts other samples, so check whether one of its shards or backends is down. ${queued} ${way}`;
+  }
+  if (areOthersAccepted) {
+    const refusal =
+      blame === 'receiver' ? `refuses these for ${partialOutageMsMax / minuteMs} minutes` : 'keeps refusing these';
+    return `The receiver accepts other samples. If it ${refusal}, they become a gap.`;
+  }
   const check = `Check the receiver, and its entry in remote_write. ${queued}`;
-  if (blame === 'setup') return check;
+  if (blame === 'setup' || blame === 'outage') return check;
   const doubt = 'The response does not show that the samples are at fault, so they are kept.';
   const way = 'If they are too old for the receiver, set queue_config.sample_age_limit to go on without them.';
-  return blame === 'request' ? `${check} ${doubt} ${way}` : `${check} ${doubt}`;
+  return blame === 'size' ? `${check} ${doubt}` : `${check} ${doubt} ${way}`;
 }
 
 function stateProblems(entry: EntryReport, textOf: TextOf): Problem[] {
