@@ -79,7 +79,10 @@ test('a receiver that recovers between two probes lacks only the backlog of the 
   const receiver = await afterOutage(400);
   let isBack = false;
   receiver.overtakenMax = 1;
-  receiver.turnsAway = (samples) => ((isBack ||= receiver.isNewestProbe(samples)) ? undefined : 400);
+  receiver.turnsAway = (samples) => {
+    isBack ||= receiver.isNewestProbe(samples);
+    return isBack ? undefined : 400;
+  };
   await scrape(receiver, 3);
   const lacking = new Set(receiver.lackingSamples().map(({ series }) => series));
   assert.deepEqual([lacking.size, lacking, receiver.site.entry.delayMs], [1, receiver.overtaken, 0]);
