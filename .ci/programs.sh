@@ -106,6 +106,12 @@ END
   go run "$collector/cmd/builder@$collector_version" --config "$directory/otelcol.yml"
 }
 
+# The trial of distance delays packets with these.
+install_slow_links() {
+  install_from_debian vde_switch vde-switch
+  install_from_debian wirefilter vde-wirefilter
+}
+
 # The executable for ARM64 needs that processor's C and C++ libraries, too.
 install_emulator() {
   install_from_debian qemu-aarch64 qemu-user

@@ -17,8 +17,9 @@ export const trials: Readonly<Record<string, Trial>> = {
   },
   cluster: {
     entry: 'cluster/main.ts',
-    usage: '[COURSE [SEED [FAULT]]]',
-    proves: 'no acknowledged sample is lost while nodes are killed, stuck, cut off, wiped, overloaded or upgraded',
+    usage: '[COURSE [SEED [FAULT]] | distance [SLICES]]',
+    proves:
+      'no acknowledged sample is lost while nodes are killed, stuck, cut off, far apart, wiped, overloaded or upgraded',
   },
   scrape: {
     entry: 'scrape/main.ts',

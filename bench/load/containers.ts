@@ -20,19 +20,26 @@ export class Containers {
         ['metrics_path', '/metrics/cadvisor'],
         ['namespace', `team-${index % namespacesCount}`],
         ['node', `machine-${index >> 6}`],
-        ['pod', `service-${index % 200}-5c8b7f9d64-${index.toString(36)}`],
+        ['pod', Containers.podOf(index)],
       ]),
     );
   }
 
-  /** All series at these times. The bodies are not compressed, so that making them takes little from the servers. */
-  *bodies(timesMs: readonly number[], seriesPerBody: number): Generator<LoadBody> {
+  static podOf(index: number): string {
+    return `service-${index % 200}-5c8b7f9d64-${index.toString(36)}`;
+  }
+
+  static valueAt(index: number, timeMs: number): number {
+    return (1 + (index % 89)) * Math.floor(timeMs / secondMs);
+  }
+
+  /** The series from `fromIndex` on, at these times. The bodies are not compressed, so that making them takes little from the servers. */
+  *bodies(timesMs: readonly number[], seriesPerBody: number, fromIndex = 0): Generator<LoadBody> {
     const builder = new WriteRequestBuilder();
     const values = new Float64Array(timesMs.length);
-    for (let first = 0; first < this.#labelFields.length; first += seriesPerBody) {
+    for (let first = fromIndex; first < this.#labelFields.length; first += seriesPerBody) {
       for (const [offset, fields] of this.#labelFields.slice(first, first + seriesPerBody).entries()) {
-        const perSecond = 1 + ((first + offset) % 89);
-        timesMs.forEach((timeMs, at) => (values[at] = perSecond * Math.floor(timeMs / secondMs)));
+        timesMs.forEach((timeMs, at) => (values[at] = Containers.valueAt(first + offset, timeMs)));
         builder.addSeries(fields, timesMs, values);
       }
       yield { shard: 0, samplesCount: builder.samplesCount, body: wrapSnappy(builder.take()) };

@@ -12,13 +12,13 @@ import { findProgram } from '../support/servers.ts';
 const insideVariable = 'TIMBALA_TEST_INSIDE_NAMESPACES';
 const hostAddress = '10.77.0.1';
 
-function run(command: string, commandArguments: readonly string[], input = ''): string {
+export function run(command: string, commandArguments: readonly string[], input = ''): string {
   const { status, stdout, stderr, error } = spawnSync(command, commandArguments, { encoding: 'utf8', input });
   if (status === 0) return stdout;
   throw new Error(`${command} ${commandArguments.join(' ')}: ${error?.message ?? stderr.trim()}`);
 }
 
-const ip = (line: string): string => run('ip', line.split(' '));
+export const ip = (line: string): string => run('ip', line.split(' '));
 
 /** The flags under which `unshare` may make namespaces here; undefined where it may not. */
 function unshareFlags(): readonly string[] | undefined {

@@ -1,17 +1,27 @@
 // Runs a course of faults over a cluster of real processes, in network namespaces of its own where they are permitted:
 // `npm run trial -- cluster [a course of course.ts, such as brief or versions] [seed] [only faults whose name matches this]`.
+// `npm run trial -- cluster distance [slices of each phase]` gives the members a slow network instead.
 // Exit status 0 when no promise was broken.
 import { fileURLToPath } from 'node:url';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { runCourse } from './course.ts';
+import { runDistance } from './distance/trial.ts';
 import { isStarted, openMachineRoom, runInside } from './machines.ts';
 
-const [name = 'long', seed = String(Date.now() % 1_000_000), chosen = ''] = process.argv.slice(2);
+const given = process.argv.slice(2);
+const [name = 'long', number, chosen = ''] = given;
 
 async function run(): Promise<number> {
   const root = temporaryDirectory('faults');
   const room = openMachineRoom(root);
-  const isGood = await runCourse({ name, seed: Number(seed), chosen: new RegExp(chosen) }, root, room);
+  const isGood =
+    name === 'distance'
+      ? await runDistance(room, Number(number ?? 8))
+      : await runCourse(
+          { name, seed: Number(number ?? Date.now() % 1_000_000), chosen: new RegExp(chosen) },
+          root,
+          room,
+        );
   if (isGood) {
     room.close();
     removeDirectory(root);
@@ -19,4 +29,4 @@ async function run(): Promise<number> {
   return isGood ? 0 : 1;
 }
 
-process.exit(isStarted ? await run() : await runInside(fileURLToPath(import.meta.url), [name, seed, chosen]));
+process.exit(isStarted ? await run() : await runInside(fileURLToPath(import.meta.url), given));
