@@ -1,8 +1,10 @@
 // A single node or a cluster for `bench wide`, and what it spends.
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { minuteMs, present, secondMs, windowMs } from '../src/base/index.ts';
+import { minuteMs, present, secondMs } from '../src/base/index.ts';
 import type { ClusterStatus } from '../src/cluster/index.ts';
+import { AgedClock } from '../test/cluster/aged-clock.ts';
 import { type Server, ServerRoom, startAll } from '../test/day/servers.ts';
 import type { Ending } from '../test/scrape/support.ts';
 import { removeDirectory } from '../test/support/processes.ts';
@@ -54,8 +56,10 @@ export class WideSite {
   readonly store: Store;
   /** None for a peer. */
   readonly servers: readonly Server[];
+  readonly #clock: AgedClock | undefined;
 
-  private constructor(store: Store, servers: readonly Server[]) {
+  private constructor(store: Store, servers: readonly Server[], clock?: AgedClock) {
+    this.#clock = clock;
     this.store = store;
     this.servers = servers;
   }
@@ -66,10 +70,12 @@ export class WideSite {
       t.after(() => store.kill());
       return new WideSite(store, []);
     }
-    removeDirectory(join(directory, of.name));
-    const room = new ServerRoom(t, join(directory, of.name));
+    const folder = join(directory, of.name);
+    removeDirectory(folder);
+    mkdirSync(folder, { recursive: true });
+    const [room, clock] = [new ServerRoom(t, folder), new AgedClock(windowAgeMs)];
     // With 2 GiB, eight members of release 0.5.0 refuse the panel of the last hour.
-    const settings = { checkout: of.checkout, memory: '8GiB', shiftMs: -((Date.now() - windowAgeMs) % windowMs) };
+    const settings = { checkout: of.checkout, memory: '8GiB', environment: clock.environmentIn(folder) };
     const servers = size === 1 ? [await room.singleNode(settings)] : await room.cluster(settings, size);
     await startAll(servers, { files: () => ({ 'prometheus.yml': {} }) });
     const urls = servers.map(({ url }) => url);
@@ -81,11 +87,12 @@ export class WideSite {
       isSettled: async () => size === 1 || (await Promise.all(urls.map(hasNoBacklog))).every(Boolean),
     });
     await store.quiet();
-    return new WideSite(store, servers);
+    await clock.leap();
+    return new WideSite(store, servers, clock);
   }
 
   nowMs(): number {
-    return this.servers[0]?.nowMs() ?? Date.now();
+    return this.#clock?.nowMs() ?? Date.now();
   }
 
   async spent(work: () => Promise<unknown>): Promise<Spent> {

@@ -30,6 +30,8 @@ export interface NodeSettings {
   readonly extraArguments?: readonly string[];
   /** Options of Node.js. */
   readonly nodeOptions?: readonly string[];
+  /** Takes the place of the variables that `shiftMs` and `nodeOptions` set. */
+  readonly environment?: Readonly<Record<string, string>>;
 }
 
 export class Server {
@@ -185,7 +187,10 @@ export class ServerRoom {
           ...ofMember,
           ...extraArguments,
         ],
-        environment: { NODE_OPTIONS: [...shifting, ...nodeOptions].join(' '), TEST_CLOCK_SHIFT_MS: String(shiftMs) },
+        environment: settings.environment ?? {
+          NODE_OPTIONS: [...shifting, ...nodeOptions].join(' '),
+          TEST_CLOCK_SHIFT_MS: String(shiftMs),
+        },
       },
       checkout,
     );
