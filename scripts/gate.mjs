@@ -84,6 +84,7 @@ export const gateFiles = [
   'src/documents/documents.long.test.ts',
   'test/cluster/founding.long.test.ts',
   'test/cluster/sockets.long.test.ts',
+  'test/cluster/vouchers.long.test.ts',
   'test/engine/cells.long.test.ts',
   'test/engine/digest-totals.long.test.ts',
   'test/engine/replica-store.long.test.ts',

@@ -1,6 +1,7 @@
 // Simulated clusters from the command line:
 //   npm run sim -- SEED [SECONDS]     one seed, the same every time
 //   npm run sim -- seeds FIRST COUNT  many seeds: what was checked, and each violated promise
+//   npm run sim -- calm FIRST COUNT  the same with calm stretches between the faults, in which large reads ask one owner
 //   npm run sim -- retention FIRST COUNT  the same, while retention by selector changes
 //   npm run sim -- bucket FIRST COUNT  the same, while wiped nodes take over their objects in a bucket
 //   npm run sim -- mutants [WORDS]    planted bugs, or those with these words in their names, and what shows each of them
@@ -132,6 +133,7 @@ async function main([what = 'seeds', ...rest]: readonly string[]): Promise<boole
   if (what === 'rules') return runEach(runRules, ...numbers);
   if (what === 'scrape') return runEach(runScrapeScenario, ...numbers);
   if (what === 'seeds') return runSeeds(numbers[0] ?? 1, numbers[1] ?? 100);
+  if (what === 'calm') return runSeeds(numbers[0] ?? 1, numbers[1] ?? 100, { hasCalmStretches: true });
   if (what === 'retention')
     return runSeeds(numbers[0] ?? 1, numbers[1] ?? 100, { changesEntries: true, durationMs: 20_000 });
   if (what === 'bucket')

@@ -16,6 +16,7 @@ import {
   type PlanInput,
   PushDownPlans,
   type ReadSelection,
+  type Vouched,
 } from '../../src/cluster/index.ts';
 import {
   agree,
@@ -74,10 +75,13 @@ export class SimAggregation {
   readonly #retentionVersion: ClusterNode['state']['clusterState']['selectorRetention']['version'];
   readonly #range: Range;
   readonly #pin = new PinnedSurvey();
+  readonly #isLarge: boolean;
+  #vouched: Vouched | undefined;
   #isWarned = false;
 
-  /** It reads from four windows before `startMs` to an hour after it. */
-  constructor(cluster: AskedCluster, node: ClusterNode, startMs: number) {
+  /** It reads from four windows before `startMs` to an hour after it. If it is large, an agreement asks for vouchers. */
+  constructor(cluster: AskedCluster, node: ClusterNode, startMs: number, isLarge: boolean) {
+    this.#isLarge = isLarge;
     this.#cluster = cluster;
     this.#node = node;
     this.#bugs = cluster.plant.aggregation ?? {};
@@ -139,24 +143,25 @@ export class SimAggregation {
 
   async #digests(asked: AskedDigests): Promise<ToldDigests[]> {
     const { isFirstRound, partitions, sliceMs } = asked;
-    const told = (await this.#answers(asked, { kind: 'compare', isFirstRound, partitions, pin: this.#pin })).map(
-      ({ from, segments: all, samples }) => {
-        const segments = this.#bugs.comparesOnlyOwners ? all.map((segment) => this.#ownedOf(from, segment)) : all;
-        const slices = [...slicesOf(segments, sliceMs)];
-        for (const sample of merged(samples)) {
-          const { series, timestampMs } = sample;
-          const partition = partitionOf(series, this.#cluster.plant.size?.partitionsCount);
-          const hash = this.#bugs.digestsOnlyTimes ? BigInt(timestampMs) : hashOf(sample);
-          slices
-            .find(
-              (slice) =>
-                slice.fromMs <= timestampMs && timestampMs <= slice.toMs && holdsPartition(slice.partitions, partition),
-            )
-            ?.add(partition, Number(BigInt.asIntN(32, hash)), Number(BigInt.asIntN(32, hash >> 64n)));
-        }
-        return { segments, frame: encodeSlices(slices) };
-      },
-    );
+    const asksVouchers = isFirstRound && this.#isLarge;
+    const told = (
+      await this.#answers(asked, { kind: 'compare', isFirstRound, asksVouchers, partitions, pin: this.#pin })
+    ).map(({ from, segments: all, samples }) => {
+      const segments = this.#bugs.comparesOnlyOwners ? all.map((segment) => this.#ownedOf(from, segment)) : all;
+      const slices = [...slicesOf(segments, sliceMs)];
+      for (const sample of merged(samples)) {
+        const { series, timestampMs } = sample;
+        const partition = partitionOf(series, this.#cluster.plant.size?.partitionsCount);
+        const hash = this.#bugs.digestsOnlyTimes ? BigInt(timestampMs) : hashOf(sample);
+        slices
+          .find(
+            (slice) =>
+              slice.fromMs <= timestampMs && timestampMs <= slice.toMs && holdsPartition(slice.partitions, partition),
+          )
+          ?.add(partition, Number(BigInt.asIntN(32, hash)), Number(BigInt.asIntN(32, hash >> 64n)));
+      }
+      return { segments, frame: encodeSlices(slices) };
+    });
     return this.#bugs.told?.(told, asked) ?? told;
   }
 
@@ -191,6 +196,7 @@ export class SimAggregation {
       }
       if (event.kind === 'declined') stop();
       this.#isWarned ||= event.kind === 'partial';
+      this.#vouched ??= event.vouched;
       return answers;
     } finally {
       stream.cancel();
@@ -203,6 +209,7 @@ export class SimAggregation {
     const samples = answers.flatMap((answer) => answer.samples);
     const by = `${this.#node.state.name} from single owners ${answers.map(({ from }) => from).join(' ')}`;
     world.trace(`read alone ${samples.length}`);
+    checker.countVouched(samples, this.#vouched);
     checker.onceAnswered(answers, world.nowMs, by);
     checker.answered(samples, fromMs, toMs, this.#askedMs, world.nowMs, by, {
       expiry: horizons.expiryFrom(this.#retentionVersion),

@@ -1,19 +1,14 @@
 // Cases for the conditions of an agreement (docs/cluster.md), as in cases.ts. The first owner aggregates, and the second is its witness.
 import { minuteMs, secondMs } from '../../src/base/index.ts';
 import type { NodeName } from '../../src/cluster/index.ts';
-import { partitionOf, type Sample } from './data.ts';
+import { partitionOf } from './data.ts';
 import { type Case, series, Stage } from './stage.ts';
-
-/** A sample of the current window, which repair leaves alone unless a clock is hours ahead. */
-function recentSample({ cluster }: Stage): Sample {
-  return { ...cluster.newSample(series), timestampMs: cluster.nowMs };
-}
 
 async function writeWithout(
   stage: Stage,
   absent: readonly NodeName[],
   at: NodeName,
-  sample = recentSample(stage),
+  sample = stage.cluster.scraped(series),
 ): Promise<void> {
   stage.split(...absent);
   stage.write(at, sample);
@@ -45,10 +40,10 @@ export const missedByAggregator: Case = async (seed, plant) => {
 /** The aggregator has missed a second, larger value for a timestamp. */
 export const overwrittenWithoutAggregator: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 4);
-  const first = recentSample(stage);
+  const first = stage.cluster.scraped(series);
   await writeWithout(stage, [], stage.owner(1), first);
   await writeWithout(stage, [stage.owner(0)], stage.owner(1), {
-    ...recentSample(stage),
+    ...stage.cluster.scraped(series),
     timestampMs: first.timestampMs,
   });
   await aggregate(stage);

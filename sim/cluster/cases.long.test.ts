@@ -6,6 +6,7 @@ import { casesCount, testSeeds } from '../../test/support/seeds.ts';
 import { cases } from './cases.ts';
 import { operatorCases } from './operator-cases.ts';
 import { runScenario } from './run.ts';
+import { voucherCases } from './voucher-cases.ts';
 
 test('clusters keep every promise under faults', async () => {
   let samplesCount = 0;
@@ -18,6 +19,17 @@ test('clusters keep every promise under faults', async () => {
   assert.ok(samplesCount > 1000, `${samplesCount} samples`);
 });
 
+test('large reads that ask one owner keep them too, between bursts of faults', async () => {
+  let readsCount = 0;
+  for (const seed of testSeeds(20)) {
+    const { violations, readsOfOneOwner } = await runScenario(seed, { hasCalmStretches: true });
+    assert.deepEqual(violations, [], `npm run sim -- calm ${seed} 1`);
+    readsCount += readsOfOneOwner;
+    if (readsCount > casesCount(50, 300)) return;
+  }
+  assert.fail(`only ${readsCount} reads have asked one owner`);
+});
+
 test('the same seed gives the same trace', async () => {
   const run = (seed: number): ReturnType<typeof runScenario> => runScenario(seed, { durationMs: 8000 });
   const first = await run(3);
@@ -26,7 +38,7 @@ test('the same seed gives the same trace', async () => {
 });
 
 test('all written cases end without a violation', async () => {
-  for (const [name, run] of Object.entries({ ...cases, ...operatorCases, ...agreementCases })) {
+  for (const [name, run] of Object.entries({ ...cases, ...operatorCases, ...agreementCases, ...voucherCases })) {
     for (const seed of testSeeds(casesCount(1, 3))) assert.deepEqual(await run(seed), [], `${name}, seed ${seed}`);
   }
 });

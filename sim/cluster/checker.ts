@@ -1,6 +1,7 @@
 // Checks a simulated cluster against the promises of docs/cluster.md. It remembers what clients know: every sample, every
 // acknowledgement with its time, and every delete. An answer is judged by what had been acknowledged when the query was sent.
 import { minuteMs } from '../../src/base/index.ts';
+import type { Vouched } from '../../src/cluster/index.ts';
 import { keyOf, type Sample } from './data.ts';
 import type { Expiry } from './horizon-checker.ts';
 
@@ -79,6 +80,9 @@ export class Checker {
   readsAloneChecked = 0;
   /** Those of them that rested on an agreement. */
   readsAgreedChecked = 0;
+  /** Checked reads with a sample for which vouchers have overruled the marks, and those that asked one owner for everything. */
+  readsVouched = 0;
+  readsOfOneOwner = 0;
   /** How many of `samplesChecked` were written again after a delete of their range. */
   correctionsChecked = 0;
   readonly deletes: DeleteSeen[] = [];
@@ -190,6 +194,12 @@ export class Checker {
 
   fail(promise: BrokenPromise, atMs: number, what: string): void {
     this.#fail(promise, atMs, what);
+  }
+
+  countVouched(answer: readonly Sample[], vouched: Vouched | undefined): void {
+    if (!vouched || !answer.some(({ timestampMs }) => timestampMs >= vouched.fromMs)) return;
+    this.readsVouched++;
+    if (!vouched.fallback) this.readsOfOneOwner++;
   }
 
   /** Checks an answer for which each partition was read from a single owner: no two nodes may return the same sample. */

@@ -31,6 +31,7 @@ const events = [
   'retention changed during growth',
   'older member',
   'readsAgreedChecked',
+  'readsVouched',
   'readsEarly',
   'piecesStored',
   'piecesFailed',

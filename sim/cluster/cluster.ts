@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { dayMs, hourMs, minuteMs, type SeededRandom, windowMs } from '../../src/base/index.ts';
 import {
   type ClusterNode,
+  type ClusterRead,
   ClusterState,
   type Formats,
   type NodeName,
@@ -44,6 +45,13 @@ interface Machine {
   /** Its `--retention`. */
   readonly retentionMs: number | undefined;
   process: Process | undefined;
+}
+
+interface SimRead {
+  /** It asks for vouchers. */
+  readonly isLarge?: boolean;
+  /** It reads this much time up to now, instead of a random range. */
+  readonly lastMs?: number;
 }
 
 /**
@@ -328,6 +336,11 @@ export class SimCluster {
     return { series, timestampMs, value: ++this.#valuesCount };
   }
 
+  /** A sample of this moment, which repair leaves alone unless a clock is hours ahead. */
+  scraped(series = this.random.below(this.size.seriesCount)): Sample {
+    return { series, timestampMs: this.nowMs, value: ++this.#valuesCount };
+  }
+
   /** The same sample with another value. In most cases, the wrong value was deleted before. */
   corrected(sample: Sample): Sample {
     return { ...sample, value: valuesMin - ++this.#correctionsCount };
@@ -377,42 +390,59 @@ export class SimCluster {
     return all[this.random.below(all.length || 1)];
   }
 
-  /** Queries a random node. Every fourth query is planned like an aggregation, which reads a partition from one owner. */
+  /** Queries a random node. Every fourth query is planned like an aggregation, and half of all count as large. */
   read(isOracle = false): void {
     const node = this.some(this.nodes);
     if (!node) return;
-    const turn = this.#readsCount++ % 8;
+    const [turn, isLarge] = [this.#readsCount++ % 8, this.random.below(2) === 0];
     if (turn === 3) void this.aggregationAt(node).byMarks();
-    else if (turn === 7) void this.aggregationAt(node).byAgreement();
-    else void this.readAt(node, isOracle);
+    else if (turn === 7) void this.aggregationAt(node, isLarge).byAgreement();
+    else void this.readAt(node, isOracle, false, { isLarge });
   }
 
-  aggregationAt(node: ClusterNode): SimAggregation {
-    return new SimAggregation(this, node, startMs);
+  aggregationAt(node: ClusterNode, isLarge = false): SimAggregation {
+    return new SimAggregation(this, node, startMs, isLarge);
   }
 
-  async readAt(node: ClusterNode, isOracle: boolean, mustBeComplete = false): Promise<void> {
+  /** Resolves with the answer, unless the read has failed. */
+  async readAt(
+    node: ClusterNode,
+    isOracle: boolean,
+    mustBeComplete = false,
+    { isLarge = false, lastMs }: SimRead = {},
+  ): Promise<ClusterRead | undefined> {
     const askedMs = this.world.nowMs;
     const { version } = node.state.clusterState.selectorRetention;
-    const isWhole = mustBeComplete || this.random.below(3) > 0;
-    const fromMs = isWhole ? startMs - 4 * windowMs : startMs - this.random.below(300) * minuteMs;
-    const toMs = isWhole ? Math.max(startMs + hourMs, this.nowMs) : fromMs + this.random.below(300) * minuteMs;
+    const { fromMs, toMs } = lastMs
+      ? { fromMs: this.nowMs - lastMs, toMs: this.nowMs }
+      : this.#rangeToRead(mustBeComplete);
     const selection = { fromMs, toMs, wanted: new Uint8Array(0) };
     try {
-      const { frames, warnings } = await node.read(selection, isOracle ? planEverything : undefined);
+      const read = await node.reader.read(selection, isOracle ? planEverything : this.plant.plan, isLarge);
+      const { frames, warnings, vouched } = read;
       const answer = frames.flatMap(({ frame }) => decodeSamples(frame));
       this.world.trace(`read ${answer.length} ${warnings.length}`);
       if (warnings.length === 0) {
         const by = `${node.state.name} from ${frames.map(({ from }) => from).join(' ')}`;
         const terms = { isAtRest: mustBeComplete, expiry: this.horizons.expiryFrom(version) };
         this.checker.answered(answer, fromMs, toMs, askedMs, this.world.nowMs, by, terms);
+        if (!isOracle) this.checker.countVouched(answer, vouched);
       } else this.checker.readsWarned++;
       if (mustBeComplete && warnings.length > 0) {
         this.checker.fail('warned', this.world.nowMs, `${node.state.name}: ${warnings.join('; ')}`);
       }
+      return read;
     } catch (error) {
       if (mustBeComplete) this.checker.fail('warned', this.world.nowMs, `${node.state.name}: ${String(error)}`);
+      return undefined;
     }
+  }
+
+  #rangeToRead(mustBeWhole: boolean): { readonly fromMs: number; readonly toMs: number } {
+    if (mustBeWhole || this.random.below(3) > 0)
+      return { fromMs: startMs - 4 * windowMs, toMs: Math.max(startMs + hourMs, this.nowMs) };
+    const fromMs = startMs - this.random.below(300) * minuteMs;
+    return { fromMs, toMs: fromMs + this.random.below(300) * minuteMs };
   }
 
   /** Resolves with whether the delete was acknowledged. Never resolves if the node crashes first. */

@@ -45,6 +45,7 @@ import {
 import type { Plant } from './process.ts';
 import type { Case } from './stage.ts';
 import { deletedAfterMove, deletedBeforeCluster } from './takeover-cases.ts';
+import { voucherMutants } from './voucher-mutants.ts';
 
 /** Reads samples before it asks for the marks, and uses these old samples for the query. */
 function readsDataBeforeMarks(links: PeerLinks): PeerLinks {
@@ -170,6 +171,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
     decisions: { withholdsSamples: () => false },
   },
   'an agreement that outlasts a restart': { case: restartedAfterComparison, decisions: { hasKeptSamples: () => true } },
+  ...voucherMutants,
   'a founder that nobody asks': { case: foundedByUnlisted, firstSeed: 6, decisions: { askedClaimants: () => [] } },
   'a read without two members': { firstSeed: 5, decisions: { mayLeaveOut: (storesCount) => storesCount <= 2 } },
   'a copy that calls its former cluster': { decisions: { asksFormerMembers: () => true } },

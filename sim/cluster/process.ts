@@ -2,6 +2,7 @@
 import { DocumentSet, limitsName } from '../../src/documents/index.ts';
 import { hasCode, TimbalaError } from '../../src/base/index.ts';
 import {
+  type AskedRead,
   ClusterNode,
   type ClusterNodeOptions,
   type ClusterPorts,
@@ -46,6 +47,8 @@ export interface Plant {
   /** A member publishes its rule files at every start, as a single node does. */
   readonly publishesAlways?: boolean;
   readonly aggregation?: AggregationBugs;
+  /** Takes the place of the usual plan of a read of samples. */
+  readonly plan?: AskedRead['plan'];
 }
 
 export const simTiming: Partial<ClusterTiming> = {

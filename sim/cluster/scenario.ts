@@ -15,6 +15,8 @@ export interface ScenarioOptions {
   readonly plant?: Plant;
   /** An operator also changes retention by selector, and stores give up its samples soon. */
   readonly changesEntries?: boolean | undefined;
+  /** Faults come in bursts, between which the cluster recovers. Clients also scrape, and draw panels of the last seconds. */
+  readonly hasCalmStretches?: boolean;
 }
 
 export interface Outcome {
@@ -27,6 +29,9 @@ export interface Outcome {
   readonly readsWarned: number;
   readonly readsAloneChecked: number;
   readonly readsAgreedChecked: number;
+  /** These two are as in Checker. */
+  readonly readsVouched: number;
+  readonly readsOfOneOwner: number;
   /** Plans that rested on recalled marks. */
   readonly readsEarly: number;
   /** Reads that went on without a slow member. */
@@ -53,6 +58,7 @@ class Scenario implements Site {
   readonly #first: readonly string[];
   #nextName: number;
   #isOver = false;
+  #isCalm = false;
   /** Until then, clients write only recent samples. Otherwise all that has moved would be outdated within a second. */
   #lateWritesDueMs = 0;
 
@@ -107,7 +113,7 @@ class Scenario implements Site {
     this.#cluster.world.trace(what);
   }
 
-  async run(changesEntries: boolean): Promise<void> {
+  async run({ changesEntries = false, hasCalmStretches = false }: ScenarioOptions): Promise<void> {
     const { world, random, network, checker } = this.#cluster;
     const isFounded = await world.runSettledUntil(() => this.#cluster.actives.length > 0, minuteMs);
     if (!isFounded) checker.fail('not-healed', world.nowMs, 'no cluster was founded');
@@ -120,9 +126,9 @@ class Scenario implements Site {
     }
     this.#repeat(60 + random.below(200), () => this.#write());
     this.#repeat(100 + random.below(200), () => this.#cluster.read(random.below(8) === 0));
-    this.#repeat(300 + random.below(900), () => this.#fault());
+    this.#repeat(300 + random.below(900), () => this.#isCalm || this.#fault());
     this.#repeat(200 + random.below(400), () => this.#correct());
-    this.#repeat(500 + random.below(1500), () => this.#disturbFill());
+    this.#repeat(500 + random.below(1500), () => this.#isCalm || this.#disturbFill());
     if (random.below(2) === 0) this.#repeat(1000 + random.below(9000), () => this.#retain());
     if (changesEntries) {
       this.#repeat(1500 + random.below(5000), () => this.count(changeSomeEntry(this.#cluster) ?? 'entry not changed'));
@@ -130,7 +136,8 @@ class Scenario implements Site {
     }
     if (this.#cluster.bucket) this.#repeat(1500, () => this.#loseMoved());
     const operator = new Operator(this.#cluster, this);
-    if (random.below(3) > 0) this.#repeat(1000 + random.below(3000), () => operator.act());
+    if (random.below(3) > 0) this.#repeat(1000 + random.below(3000), () => this.#isCalm || operator.act());
+    if (hasCalmStretches) this.#playCalmStretches();
     const isSplit = await world.runSettledUntil(
       () => checker.violations.length > 0 || this.#cluster.clusterIds.size > 1,
       this.#durationMs,
@@ -150,6 +157,36 @@ class Scenario implements Site {
       world.schedule(random.float() * 2 * meanMs, next);
     };
     world.schedule(meanMs, next);
+  }
+
+  /** Vouchers only count while all members answer, and only for samples after the last fault. */
+  #playCalmStretches(): void {
+    const cluster = this.#cluster;
+    const { world, random, network } = cluster;
+    const { lossShare, delayMsMax } = network.conditions;
+    const change = (): void => {
+      if (this.#isOver) return;
+      this.#isCalm = !this.#isCalm;
+      Object.assign(network.conditions, this.#isCalm ? { lossShare: 0, delayMsMax: 5 } : { lossShare, delayMsMax });
+      if (this.#isCalm) this.#endFaults();
+      world.schedule(this.#isCalm ? 4000 + random.below(8000) : 500 + random.below(4000), change);
+    };
+    change();
+    this.#repeat(100, () => cluster.write([cluster.scraped(), cluster.scraped()], random.below(2)));
+    this.#repeat(150, () => {
+      const node = cluster.some(cluster.nodes);
+      if (node) void cluster.readAt(node, false, false, { isLarge: true, lastMs: 1 + random.below(15 * secondMs) });
+    });
+  }
+
+  #endFaults(): void {
+    const cluster = this.#cluster;
+    cluster.network.heal();
+    for (const { name, disk } of cluster.machines.values()) {
+      disk.isFull = false;
+      disk.syncMsMax = 10;
+      cluster.start(name, this.#names());
+    }
   }
 
   #write(): void {
@@ -408,9 +445,11 @@ class Scenario implements Site {
 
 /** Runs one seed. The same seed and options give the same outcome, including the trace hash. */
 export async function runScenario(seed: number, options: ScenarioOptions = {}): Promise<Outcome> {
-  const cluster = new SimCluster(seed, options.plant);
+  // A member that was slow in a burst would otherwise be left out for most of the calm after it.
+  const timing = options.hasCalmStretches ? { doubtMs: secondMs } : {};
+  const cluster = new SimCluster(seed, { timing, ...options.plant });
   const scenario = new Scenario(cluster, options.durationMs ?? 40 * secondMs);
-  await scenario.run(options.changesEntries ?? false);
+  await scenario.run(options);
   for (const node of cluster.nodes) node.stop();
   const { checker, world, network } = cluster;
   const filled = (counter: keyof ClusterCounters['fill']): number =>
@@ -425,6 +464,8 @@ export async function runScenario(seed: number, options: ScenarioOptions = {}): 
     readsWarned: checker.readsWarned,
     readsAloneChecked: checker.readsAloneChecked,
     readsAgreedChecked: checker.readsAgreedChecked,
+    readsVouched: checker.readsVouched,
+    readsOfOneOwner: checker.readsOfOneOwner,
     readsEarly: cluster.processes.reduce((sum, { node }) => sum + (node?.counters().read.early ?? 0), 0),
     readsSkipping: cluster.processes.reduce((sum, { node }) => sum + (node?.counters().read.slowSources ?? 0), 0),
     correctionsChecked: checker.correctionsChecked,

@@ -10,6 +10,8 @@ export interface ErrorFields {
   readonly what: string;
   readonly consequence?: string | undefined;
   readonly remedy?: string | undefined;
+  /** The code of the error that this one stands for, if a caller in another thread or node decides by it. It is not part of the text. */
+  readonly causeCode?: ErrorCode | undefined;
 }
 
 /** The consequence of a write that is refused as a whole. */

@@ -89,6 +89,54 @@ export const decisions = {
     return isDropping;
   },
 
+  /** Whether a write may be vouched for. If it was divided for other owners, some of its samples went to nodes that do not own them. */
+  isOnAllOwners(haveAllStored: boolean, hasCurrentGroups: boolean): boolean {
+    return haveAllStored && hasCurrentGroups;
+  },
+
+  /** Whether vouchers leave out the time of a write that was not acknowledged. */
+  heedsRefused(): boolean {
+    return true;
+  },
+
+  /** The acknowledged writes that a voucher waits for, or else leaves out: all that an owner has not answered. */
+  awaitedWrites<Write>(open: readonly Write[]): readonly Write[] {
+    return open;
+  },
+
+  /** Whether a node vouches for nothing after its start, until it has made an inquiry. */
+  beginsInDoubt(): boolean {
+    return true;
+  },
+
+  /** Whether the same follows a change of the cluster state: a member that has gone can't be asked about its writes. */
+  haveMembersChanged(before: ClusterState, after: ClusterState): boolean {
+    const keyOf = ({ entries }: ClusterState): string =>
+      entries.map(({ name, store, state, lostStores }) => [name, store, state, ...lostStores].join()).join('\n');
+    return keyOf(before) !== keyOf(after);
+  },
+
+  /** Whether reads ask the coordinator of a write for its voucher. If not, the nodes that store the write are in doubt. */
+  isAskedToVouch(clusterState: ClusterState, name: NodeName, store: StoreId): boolean {
+    const member = clusterState.member(name);
+    return member?.store === store && member.state !== 'left' && member.state !== 'removed';
+  },
+
+  /** The appends that a store finishes before it tells its newest timestamp: all that have begun. */
+  awaitedAppends<Append>(begun: Iterable<Append>): Iterable<Append> {
+    return begun;
+  },
+
+  /** Whether an inquiry has heard enough stores. */
+  mayEndDoubt(unheardCount: number, lostStoresCount: number): boolean {
+    return unheardCount === 0 || unheardCount + lostStoresCount <= leftOutMax;
+  },
+
+  /** Whether the vouchers of a survey count. Any member may have acknowledged a write. */
+  areVouchersEnough(unheardCount: number): boolean {
+    return unheardCount === 0;
+  },
+
   /** Whether a node marks everything that it has of a partition when the owners change. */
   remarks(before: readonly OwnerToken[], after: readonly OwnerToken[]): boolean {
     return before.length !== after.length || !before.every((owner) => after.includes(owner));

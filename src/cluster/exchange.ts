@@ -182,7 +182,8 @@ export class Exchange {
       const theirs = header.clusterState && (await this.#mergeReply(to, header.clusterState, header));
       if (header.status === 'refused') {
         if (header.code === 'STORE_ROLLED_BACK') await this.#state.abandonStore(`${to} says: ${header.reason}`);
-        throw new TimbalaError(receivedCode(header.code), `${to}: ${header.reason}`);
+        const causeCode = reader.remaining > 0 ? receivedCode(reader.string()) : undefined;
+        throw new TimbalaError(receivedCode(header.code), { what: `${to}: ${header.reason}`, causeCode });
       }
       this.#state.clocks.note(to, header.sentMs, clock.monotonicMs() - askedMs);
       if (header.status === 'done') {
@@ -283,6 +284,8 @@ export class Exchange {
       code: code || 'PEER_FAILED',
       reason: refusal === undefined ? '' : errorMessage(refusal),
     });
+    // Earlier releases ignore what follows the header of a refusal.
+    if (refusal instanceof TimbalaError && refusal.fields.causeCode) writer.string(refusal.fields.causeCode);
     return writer;
   }
 

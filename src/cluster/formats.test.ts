@@ -32,6 +32,7 @@ const allFormats = {
   compressed: 1,
   usage: 1,
   selectors: 1,
+  vouchers: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

@@ -30,6 +30,7 @@ export type Formats = ReadonlyMap<string, number>;
  * `gaps`: the request to stop listing gaps of forwarding; `bitmaps`: reads that name their partitions by a hash.
  * `compressed`: reads that ask for compressed frames; `usage`: the record of which metrics were read.
  * `selectors`: digests of the series that match any of several selectors.
+ * `vouchers`: the questions that let a large read ask one owner.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -57,6 +58,7 @@ const additions: readonly (readonly string[])[] = [
   ['bitmaps', 'compressed'],
   ['usage'],
   ['selectors'],
+  ['vouchers'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

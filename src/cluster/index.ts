@@ -31,7 +31,9 @@ export * from './peers/index.ts';
 export { type PlacedMember, Placement } from './placement/index.ts';
 export {
   type AskedRead,
+  type ClusterRead,
   type ClusterRequest,
+  type OwnShare,
   PinnedSurvey,
   type PlanEvent,
   planEverything,
@@ -39,6 +41,7 @@ export {
   PushDownPlans,
   type ReadEvent,
   type ReadStream,
+  type Vouched,
   type WantedOfOverlaps,
 } from './read/index.ts';
 export { ClusterState, type Member, type MemberState } from './cluster-state/index.ts';

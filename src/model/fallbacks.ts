@@ -17,6 +17,10 @@ export const fallbackSorts = {
   /** The recalled marks of a member no longer hold, also because it has restarted. */
   backlog_changed: 'passing',
   backlog: 'lasting',
+  /** These three are as in a voucher (src/cluster/messages.ts). */
+  recent_change: 'lasting',
+  write_missed: 'lasting',
+  write_pending: 'lasting',
   copies_differ: 'lasting',
   no_owner: 'lasting',
   old_member: 'lasting',
@@ -30,6 +34,7 @@ export const fallbackSorts = {
   all_local: 'choice',
   recent: 'choice',
   few_samples: 'choice',
+  long_range: 'choice',
 } as const;
 
 export type FallbackReason = keyof typeof fallbackSorts;
@@ -54,8 +59,8 @@ export const declined = (fallback: Fallback): Declined => ({ kind: 'declined', f
 
 /** One read of a query, or several that went alike. */
 export interface ReadNote {
-  /** `push_down` stands for the requests `push-down` and `aggregate`. */
-  readonly way: 'samples' | 'labels' | 'one_copy' | 'push_down' | 'comparison';
+  /** `push_down` stands for the requests `push-down` and `aggregate`. `one_owner` says what the vouchers did for the read after it. */
+  readonly way: 'samples' | 'labels' | 'one_copy' | 'one_owner' | 'push_down' | 'comparison';
   readonly outcome: 'complete' | 'partial' | 'retried' | 'declined';
   /** Of a complete or partial read, it names a member that was left out. */
   readonly fallback?: Fallback | undefined;
@@ -70,25 +75,19 @@ const reasonsByCode: readonly (readonly [RegExp, FallbackReason])[] = [
   [/^(?:QUERY_TIMEOUT|QUERY_CANCELLED|READ_CANCELLED|RPC_CLOSED)$/, 'timeout'],
   [/^BUCKET_UNAVAILABLE$/, 'bucket_unavailable'],
   [/^(?:READ_UNSETTLED|READ_NOT_MEMBER|CLUSTER_NOT_JOINED)$/, 'cluster_changed'],
-  [/^FRAGMENT_UNKNOWN$/, 'old_member'],
+  // Up to release 0.7.0, a member does not tell the cause of READ_NOT_SHARED.
+  [/^(?:FRAGMENT_UNKNOWN|READ_NOT_SHARED)$/, 'old_member'],
   [/^FRAGMENT_|^DECODE_|^(?:ANSWER_CORRUPT|WANTED_INVALID|ASSERTION_FAILED)$/, 'bug'],
 ];
-
-/** A member wraps the error of its fragment in READ_NOT_SHARED, with the first code at the start of the message. */
-function causeCodeOf({ code, message }: TimbalaError): string {
-  return code === 'READ_NOT_SHARED'
-    ? (/READ_NOT_SHARED: (?!READ_NOT_SHARED)([A-Z]+_[A-Z_]+):/.exec(message)?.[1] ?? code)
-    : code;
-}
 
 /** The reason for an error in a shortcut. It reports an error that no shortcut should meet as a bug. */
 export function fallbackOf(error: unknown, member?: string): Fallback {
   const detail = errorMessage(error);
-  const code = error instanceof TimbalaError ? causeCodeOf(error) : 'ASSERTION_FAILED';
+  const code = error instanceof TimbalaError ? (error.fields.causeCode ?? error.code) : 'ASSERTION_FAILED';
   const reason = reasonsByCode.find(([codes]) => codes.test(code))?.[1] ?? 'data_unreadable';
   if (reason === 'bug') reportIfBug(isBug(error) ? error : new AssertionFailure(`a shortcut has failed: ${detail}`));
   return { reason, member, detail };
 }
 
-/** The bound of all retries: the attempts of one read, and the comparisons for one push-down. */
+/** The attempts of one read. All rounds of a push-down share these retries, and a comparison that begins again takes one. */
 export const readAttemptsMax = 8;

@@ -178,7 +178,7 @@ export class NodeServices {
         newPin: () => this.joinedMember().newPin(),
         isReadByAll: (format) => this.joinedMember().reader?.isReadByAll(format) === true,
         owners: (partition) => this.joinedMember().owners(partition),
-        ownedFraction: () => this.joinedMember().reader?.ownedFraction(),
+        ownership: () => this.joinedMember().reader?.ownership,
         countFallback: (reason) => this.joinedMember().reader?.countFallback(reason),
         suspectOwn: () => this.joinedMember().suspectOwn(),
       },

@@ -1,5 +1,5 @@
 // Aggregations of recent samples on five real members equal those of a single node: with pairs and histograms, across the edge of a window,
-// and while copies differ. The tests build on each other.
+// by vouchers, and while copies differ. The tests build on each other.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { dayMs, minuteMs, secondMs } from '../../src/base/index.ts';
@@ -106,7 +106,7 @@ test('owners aggregate the floats, pairs and histograms of the current window', 
     // Frames of samples are compressed, and digests cannot be.
     assert.ok(share < 1 / 3, `${metric}: ${share}`);
   }
-  await compareRandomly();
+  assert.ok((await site.counted(compareRandomly))('vouched') > 0);
 });
 
 test('a small aggregation is one read', async () => {
@@ -124,11 +124,15 @@ async function waysOf(query: string): Promise<string[]> {
 }
 
 test('an explanation names the ways, and the metric counts a fallback but no choice', async () => {
-  const without = (ways: string[]): string[] => ways.filter((way) => !/retried|recent|backlog/.test(way));
-  assert.deepEqual(without(await waysOf('plain_total{pod="1"}')), ['samples complete']);
-  assert.deepEqual(without(await waysOf('sum(rate(plain_total[20m]))')), ['comparison complete', 'push_down complete']);
+  const without = (ways: string[]): string[] => ways.filter((way) => !/retried|recent$|backlog/.test(way));
+  assert.deepEqual(without(await waysOf('plain_total{pod="1"}')), [
+    'one_owner declined few_samples',
+    'samples complete',
+  ]);
+  assert.deepEqual(without(await waysOf('sum(rate(plain_total[20m]))')), ['one_owner complete', 'push_down complete']);
   assert.deepEqual(without(await waysOf('sum(plain_total{pod="1"} offset -14m)')), [
     'comparison declined few_samples',
+    'one_owner declined few_samples',
     'samples complete',
   ]);
   const tied = without(await waysOf('topk(1, 0 * rate(plain_total[20m]))'));
@@ -159,7 +163,8 @@ test('members that were killed in turn have different gaps, and the results stay
 test('steps that read no gap need no samples', async () => {
   const asked = { query: 'sum(rate(plain_total[3m]))', start: at(20), end: at(35), step: '30' };
   const counted = await site.counted(() => compare(asked));
-  assert.deepEqual([counted('agreements') > 0, counted('disputed')], [true, 0]);
+  assert.deepEqual([counted('agreements') > 0, counted('vouched'), counted('disputed')], [true, 0, 0]);
+  assert.match((await waysOf('sum(rate(plain_total[20m]))')).join(), /one_owner declined .*,comparison complete/);
 });
 
 test('late samples, a delete and a new member change nothing', async () => {

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { minuteMs, present, windowMs } from '../../src/base/index.ts';
+import { minuteMs, present } from '../../src/base/index.ts';
 import { wrapSnappy } from '../../src/wire/index.ts';
 import { writeHeaders } from '../fixtures/server/node.ts';
 import { encodeSymbolizedRequest, type SymbolizedSeries } from '../fixtures/wasm/wire-symbols.ts';
@@ -11,11 +11,12 @@ import { LocalCluster } from '../support/local-cluster.ts';
 import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { timbalaLaunch } from '../support/servers.ts';
 import { sendUntilAccepted } from '../view/targets.ts';
+import { AgedClock } from './aged-clock.ts';
 
 const token = 'of-the-test';
-const shiftMs = -((Date.now() - 30 * minuteMs) % windowMs);
+const clock = new AgedClock(30 * minuteMs);
 
-export const siteNowMs = (): number => Date.now() + shiftMs;
+export const siteNowMs = (): number => clock.nowMs();
 
 export function request(url: string, { headers, ...init }: RequestInit = {}, tenant = 'shop'): Promise<Response> {
   return fetch(url, {
@@ -42,15 +43,13 @@ export class RecentSite {
     writeFileSync(join(directory, 'web.yml'), JSON.stringify({ timbala: { tokens } }));
     const settings = {
       extraArguments: [`--web-config-file=${join(directory, 'web.yml')}`, '--memory=1GiB'],
-      environment: {
-        NODE_OPTIONS: `--import=${import.meta.resolve('../day/shifted-clock.mjs')}`,
-        TEST_CLOCK_SHIFT_MS: String(shiftMs),
-      },
+      environment: clock.environmentIn(directory),
     };
     const cluster = await LocalCluster.start({ ...settings, directory, nodesCount: 5 });
     const single = await ServerProcess.start(
       await timbalaLaunch({ ...settings, directory: join(directory, 'single') }),
     );
+    await clock.leap();
     return new RecentSite(directory, cluster, single);
   }
 

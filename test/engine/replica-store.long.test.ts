@@ -183,6 +183,30 @@ suite('replica store', () => {
       assert.notEqual(a.store.id, b.store.id);
     });
 
+    test(`writes and the store tell their newest timestamp, also after a flush (${name})`, async () => {
+      const a = await open(new SimDisk());
+      const { clock, store } = a;
+      store.onLogCut = () => new Uint8Array();
+      assert.equal(await clock.runUntil(store.newestMs()), undefined);
+      const refused = sample(3, startMs + 5 * hourMs);
+      const samples = [
+        sample(1, startMs - 9),
+        sample(1, startMs - 7),
+        sample(1, startMs - 8),
+        sample(2, startMs - hourMs),
+        refused,
+      ];
+      const decoded = await clock.runUntil(store.decode(body(samples)));
+      assert.deepEqual([decoded.newestMs, decoded.hasCurrentGroups()], [startMs - 7, true]);
+      await clock.runUntil(decoded.append(new Set(decoded.partitions)));
+      assert.equal(await clock.runUntil(store.newestMs()), startMs - 7);
+      await clock.runUntil(a.replica.storage.ingester.flushNow());
+      await writeTo([a], [sample(1, startMs - 20)]);
+      assert.equal(await clock.runUntil(store.newestMs()), startMs - 7);
+      store.setGroups({ groupOf: new Uint16Array(65_536), own: everyPartition, others: [] });
+      assert.equal(decoded.hasCurrentGroups(), false);
+    });
+
     test(`the store tells what is flushed, and a drop from parts leaves the head alone (${name})`, async () => {
       const a = await open(new SimDisk());
       const { clock, store } = a;

@@ -44,7 +44,9 @@ export class SpreadStore {
     this.#answers = new AnswerReader(world.storage.reader, fragmentEvaluator(world.clock));
     const [workerEnd, mainEnd] = createInlineChannel();
     let events: AsyncGenerator<ReadEvent, void> | undefined;
-    const next = async (): Promise<ReadEvent> => (await events?.next())?.value ?? { kind: 'complete', retries: [] };
+    const next = async (): Promise<ReadEvent[]> => [
+      (await events?.next())?.value ?? { kind: 'complete', retries: [], retriesCount: 0 },
+    ];
     void new RpcPeer(mainEnd, {
       open: ({ selection }: { selection: ReadSelection }) => {
         this.asked.push(askedBy(selection));
@@ -56,7 +58,7 @@ export class SpreadStore {
       unpin: () => undefined,
       countFallback: () => undefined,
       // This plan has no rounds of agreement, like a cluster with an older member.
-      ownedFraction: () => undefined,
+      ownership: () => undefined,
     } satisfies Handlers);
     this.#main = new RpcPeer(workerEnd);
   }
@@ -67,7 +69,7 @@ export class SpreadStore {
       selection.fromMs <= doubtful.toMs &&
       selection.toMs >= doubtful.fromMs
     ) {
-      return yield { kind: 'declined', fallback: { reason: 'no_owner' }, retries: [] };
+      return yield { kind: 'declined', fallback: { reason: 'no_owner' }, retries: [], retriesCount: 0 };
     }
     const segmentsOf = (node: number): ReadSegment[] => {
       const partitions = (of: number) => new Uint8Array(partitionsBytes).fill(present(bitsOfNodes[of % 3], 'node'));

@@ -4,6 +4,8 @@ export interface ReadCounters {
   plans: number;
   /** Those of them that rested on recalled marks. */
   early: number;
+  /** Those in which the vouchers let one owner of each partition suffice. */
+  vouched: number;
   /** Partitions whose sources were worked out, and not remembered. */
   plannedPartitions: number;
   /** Nodes read, over all plans. */
@@ -32,6 +34,7 @@ export function noReads(): ReadCounters {
   return {
     plans: 0,
     early: 0,
+    vouched: 0,
     plannedPartitions: 0,
     sources: 0,
     warned: 0,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { series, Stage } from '../../../sim/cluster/stage.ts';
-import { ByteReader, minuteMs, secondMs } from '../../base/index.ts';
+import { ByteReader, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
 import type { PeerLinks } from '../contracts.ts';
 
 async function clusterOf(nodesCount: number, hasOldMember = false) {
@@ -63,5 +63,26 @@ test('members without a share confirm too, and one that is down is asked first f
 test('members of an earlier version get only the requests that they know', async () => {
   const { stage, read } = await clusterOf(5, true);
   for (let count = 0; count < 3; count++) assert.deepEqual(Object.keys(await read()), ['marks', 'read']);
+  stage.end();
+});
+
+test('a member that declines an aggregation tells the code of the cause', async () => {
+  const { stage } = await clusterOf(5);
+  for (const [causeCode, reason] of [
+    ['PARTIAL_INEXACT', 'inexact'],
+    [undefined, 'old_member'],
+  ] as const) {
+    for (const { state } of stage.cluster.nodes) {
+      state.store.read = () => {
+        throw new TimbalaError('READ_NOT_SHARED', { what: 'QUERY_TIMEOUT: the text does not count', causeCode });
+      };
+    }
+    const reach = { startMs: 0, stepMs: 1, stepsCount: 1, beforeMs: 0, afterMs: 0 };
+    const selection = { fromMs: 0, toMs: 0, wanted: new Uint8Array() };
+    const stream = stage.node('n0').reader.open({ selection, request: { kind: 'push-down', reach } }, minuteMs);
+    await stage.finish(stream.next());
+    const outcome = await stage.finish(stream.next());
+    assert.equal(outcome.kind === 'declined' && outcome.fallback.reason, reason);
+  }
   stage.end();
 });

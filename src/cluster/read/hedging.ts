@@ -30,8 +30,11 @@ export class Hedging {
     this.#health = health;
   }
 
-  /** `sign` is noted of a straggler. `mayLeaveOut`: whether the answer would be complete without this member. */
-  watch(sign: 'slow-marks' | 'slow-samples', mayLeaveOut: (name: NodeName) => boolean): StragglerWatch {
+  /**
+   * `sign` is noted of a straggler. `mayLeaveOut`: whether the answer would be complete without this member. `excusedMs`: a member may have
+   * to wait this long for others before it answers.
+   */
+  watch(sign: 'slow-marks' | 'slow-samples', mayLeaveOut: (name: NodeName) => boolean, excusedMs = 0): StragglerWatch {
     const beganMs = this.#clock.monotonicMs();
     const found = Promise.withResolvers<NodeName>();
     const awaited = new Map<NodeName | undefined, number>();
@@ -47,7 +50,8 @@ export class Hedging {
       if (awaited.get(name) === 0) awaited.delete(name);
       timer?.cancel();
       const [last] = awaited.keys();
-      timer = isOver || awaited.size > 1 || last === undefined ? undefined : this.#whenLate(last, beganMs, hedge);
+      timer =
+        isOver || awaited.size > 1 || last === undefined ? undefined : this.#whenLate(last, beganMs, excusedMs, hedge);
     };
     return {
       straggler: found.promise,
@@ -64,12 +68,12 @@ export class Hedging {
     };
   }
 
-  #whenLate(name: NodeName, beganMs: number, hedge: (name: NodeName) => void): Timer {
+  #whenLate(name: NodeName, beganMs: number, excusedMs: number, hedge: (name: NodeName) => void): Timer {
     const clock = this.#clock;
     const { stragglerMsMin, firstStragglerMsMin } = this.#timing;
     const patienceMs = Math.max(stragglerMsMin, slownessMin * (clock.monotonicMs() - beganMs));
     const wasLate = this.#health.shows(name, 'late');
-    let timer = clock.setTimer(patienceMs, () => {
+    let timer = clock.setTimer(excusedMs + patienceMs, () => {
       this.#health.note(name, 'late');
       // If it was this thread that paused, the answer is already waiting, and is read before another timer fires.
       timer = clock.setTimer(Math.max(1, wasLate ? 0 : firstStragglerMsMin - patienceMs), () => hedge(name));

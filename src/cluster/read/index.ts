@@ -4,5 +4,5 @@ export type { PlanInput } from './plan-input.ts';
 export { planEverything, type ReadPlan } from './plan.ts';
 export type { AskedRead } from './planner.ts';
 export { PushDownPlans } from './push-down-plans.ts';
-export { type ClusterRead, ClusterReader } from './reader.ts';
-export type { ClusterRequest, PlanEvent, ReadEvent, ReadStream, WantedOfOverlaps } from './request.ts';
+export { type ClusterRead, ClusterReader, type OwnShare } from './reader.ts';
+export type { ClusterRequest, PlanEvent, ReadEvent, ReadStream, Vouched, WantedOfOverlaps } from './request.ts';

@@ -115,12 +115,16 @@ test('segments cover the range without gap or overlap', () => {
     [windowMs + 5, windowMs + 5],
     [1, 2 * windowMs - 1],
   ] as const) {
-    const segments = segmentsOf(fromMs, toMs, heard);
-    assert.equal(segments[0]?.[0], fromMs);
-    assert.equal(segments.at(-1)?.[1], toMs);
-    for (const [index, [begin, end]] of segments.entries()) {
-      assert.ok(begin <= end);
-      if (index > 0) assert.equal(begin, (segments[index - 1]?.[1] ?? 0) + 1);
+    for (const vouchedFromMs of [undefined, fromMs - 1, fromMs, fromMs + 1, windowMs + 5, toMs, toMs + 1]) {
+      const segments = segmentsOf({ fromMs, toMs, heard, vouchedFromMs });
+      assert.equal(segments.at(-1)?.toMs, toMs);
+      for (const [index, segment] of segments.entries()) {
+        assert.equal(segment.fromMs, (segments[index - 1]?.toMs ?? fromMs - 1) + 1);
+        assert.ok(segment.fromMs <= segment.toMs);
+        const isVouched = (timeMs: number): boolean => timeMs >= (vouchedFromMs ?? Infinity);
+        const ignoresMarks = segment.windowStarts.length === 0;
+        assert.deepEqual([isVouched(segment.fromMs), isVouched(segment.toMs)], [ignoresMarks, ignoresMarks]);
+      }
     }
   }
 });

@@ -30,6 +30,7 @@ class Host implements ReadHost {
   readonly clock = new SimClock(0);
   isShortcut = false;
   maySurveyAgain = true;
+  retriesMax = 7;
   readonly #play: Play;
   attempts = 0;
   readonly excluded: string[] = [];

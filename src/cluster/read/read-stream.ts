@@ -6,10 +6,17 @@ import type { Clock, Timer } from '../../ports/index.ts';
 import type { NodeName, ReadSelection, StateHash } from '../contracts.ts';
 import type { StragglerWatch } from './hedging.ts';
 import type { ReadPlan } from './plan.ts';
-import { type ReadEvent, type ReadOutcome, type ReadStream, Setback, type WantedOfOverlaps } from './request.ts';
+import {
+  type ReadEvent,
+  type ReadOutcome,
+  type ReadStream,
+  Setback,
+  type Vouched,
+  type WantedOfOverlaps,
+} from './request.ts';
 import type { Split } from './splits.ts';
-import { afterPlan, afterSetback, type ReadAttempts, type NextStep, noAttempts } from './steps.ts';
-import { slowText, type Survey } from './survey.ts';
+import { afterPlan, afterSetback, firstAttempt, type NextStep, type ReadAttempts } from './steps.ts';
+import { slowMember, type Survey } from './survey.ts';
 
 export interface PlannedRead {
   /** Its range is within that of the selection that was asked for. */
@@ -22,7 +29,8 @@ export interface PlannedRead {
   /** These two are as in PlanEvent. */
   readonly compared?: ReadPlan['sources'] | undefined;
   readonly surveyNumber?: number | undefined;
-  /** These two are as in ReadOutcome. Without warnings, the answer is complete. */
+  /** These three are as in ReadOutcome. Without warnings, the answer is complete. */
+  readonly vouched?: Vouched | undefined;
   readonly warnings: readonly string[];
   readonly isOfMinority: boolean;
   /** Throws Setback if the coordinator's own segments, or the topology, may have changed since. */
@@ -41,6 +49,7 @@ export interface ReadHost {
   /** As in request.ts and steps.ts. */
   readonly isShortcut: boolean;
   readonly maySurveyAgain: boolean;
+  readonly retriesMax: number;
   /** Makes or finds a survey, and plans by it. Throws Setback. */
   plan(attempts: ReadAttempts): Promise<PlannedRead>;
   /** Resolves when a member that is no source has confirmed its recalled marks. Throws Setback. */
@@ -69,6 +78,7 @@ export class ClusterReadStream implements ReadStream {
   readonly #host: ReadHost;
   readonly #timer: Timer;
   readonly #retries: Fallback[] = [];
+  #attempts: ReadAttempts;
   /** Stops the sources of the attempt that is reading. */
   #abort: AbortController | undefined;
   #offered: Offered[] = [];
@@ -85,6 +95,7 @@ export class ClusterReadStream implements ReadStream {
   /** `deadlineMs`: for all attempts together. */
   constructor(host: ReadHost, deadlineMs: number) {
     this.#host = host;
+    this.#attempts = firstAttempt(host.retriesMax);
     this.#timer = host.clock.setTimer(deadlineMs, () =>
       this.#fail(new TimbalaError('QUERY_TIMEOUT', 'query timed out while it read from other nodes')),
     );
@@ -115,7 +126,8 @@ export class ClusterReadStream implements ReadStream {
   }
 
   async #run(): Promise<void> {
-    for (let attempts = noAttempts; !this.#failure;) {
+    while (!this.#failure) {
+      const attempts = this.#attempts;
       let next: NextStep | undefined;
       let cause: unknown;
       try {
@@ -134,12 +146,16 @@ export class ClusterReadStream implements ReadStream {
         this.#forget();
       }
       if (next.kind === 'give-up') return this.#giveUp(next.fallback, cause);
-      ({ attempts } = next);
+      this.#attempts = next.attempts;
     }
   }
 
+  get #history(): Pick<ReadOutcome, 'retries' | 'retriesCount'> {
+    return { retries: this.#retries, retriesCount: this.#attempts.count };
+  }
+
   #giveUp(fallback: Fallback, cause: unknown): Promise<void> {
-    if (this.#host.isShortcut) return this.#end({ kind: 'declined', fallback, retries: this.#retries });
+    if (this.#host.isShortcut) return this.#end({ kind: 'declined', fallback, ...this.#history });
     throw fallback.reason === 'cluster_changed' ? new TimbalaError('READ_UNSETTLED', fallback.detail ?? '') : cause;
   }
 
@@ -167,7 +183,7 @@ export class ClusterReadStream implements ReadStream {
       .map((name) => watch.awaiting(this.#host.confirm(name, planned), name));
     try {
       const member = await Promise.race([Promise.all([told, ...confirmations, ...reads]), watch.straggler]);
-      if (typeof member === 'string') throw new Setback({ reason: 'member_slow', member, detail: slowText });
+      if (typeof member === 'string') throw new Setback(slowMember(member));
     } catch (error) {
       abort.abort();
       throw error;
@@ -178,7 +194,7 @@ export class ClusterReadStream implements ReadStream {
     await this.#drained();
     if (this.#failure) return;
     planned.demandUnchanged();
-    const history = { retries: this.#retries, leftOut: survey.leftOut };
+    const history = { ...this.#history, leftOut: survey.leftOut, vouched: planned.vouched };
     await this.#end(
       warnings.length > 0 ? { kind: 'partial', warnings, isOfMinority, ...history } : { kind: 'complete', ...history },
     );

@@ -10,11 +10,16 @@ import type { Split } from './splits.ts';
 
 /**
  * `Pin` names a survey that several reads use (pinned-survey.ts). `partitions` limits a read to these, a bit each. `format` is that of what
- * is wanted, if not all versions read it.
+ * is wanted, if not all versions read it. `asksVouchers` is set for a large read of recent samples, which gains by a fresh survey.
  */
 export type ClusterRequest<Pin> =
   /** Every acknowledged sample, or its labels, from as few nodes as the marks allow. A sample may come from several of them. */
-  | { readonly kind: 'samples'; readonly partitions?: Uint8Array | undefined; readonly pin?: Pin | undefined }
+  | {
+      readonly kind: 'samples';
+      readonly asksVouchers?: boolean;
+      readonly partitions?: Uint8Array | undefined;
+      readonly pin?: Pin | undefined;
+    }
   /** What one owner has of a partition, so any sample may be missing. A survey is made only if no owner is known to respond. */
   | { readonly kind: 'one-copy'; readonly partition: number }
   /** Each partition from exactly one owner, in the range with the most steps for which the marks show owners to be complete. */
@@ -28,6 +33,7 @@ export type ClusterRequest<Pin> =
   | {
       readonly kind: 'compare';
       readonly isFirstRound: boolean;
+      readonly asksVouchers?: boolean;
       /** In a long query, the first round takes its survey from the pin of the stretches. */
       readonly basis?: Pin | undefined;
       readonly partitions?: Uint8Array | undefined;
@@ -46,13 +52,28 @@ export type ClusterRequest<Pin> =
 /** A shortcut may be declined, and its frames come in the order of their sources' names. Other reads end with an answer or an error. */
 export const isShortcut = ({ kind }: ClusterRequest<unknown>): boolean => kind !== 'samples' && kind !== 'one-copy';
 
+export const asksVouchers = (request: ClusterRequest<unknown>): boolean =>
+  'asksVouchers' in request && request.asksVouchers === true;
+
 /** Such a read rests on the digests of an earlier one, and so on its survey. */
 export const isLaterRound = (request: ClusterRequest<unknown>): boolean =>
   request.kind === 'aggregate' || (request.kind === 'compare' && !request.isFirstRound);
 
+/** What the vouchers have done for a read. */
+export interface Vouched {
+  /** The plan ignores the marks of cells from this time on. Infinite if no vouchers count. */
+  readonly fromMs: number;
+  /** Why some samples still have marks that count. Undefined: one owner of each partition suffices. */
+  readonly fallback?: Fallback | undefined;
+}
+
 interface ReadHistory {
   /** Why each earlier attempt was given up. */
   readonly retries: readonly Fallback[];
+  /** Also counts the attempts that gave a member its second chance. */
+  readonly retriesCount: number;
+  /** Of the last attempt, if the request has asked for vouchers. */
+  readonly vouched?: Vouched | undefined;
   /** The members that the last attempt did without. */
   readonly leftOut?: readonly Fallback[] | undefined;
 }

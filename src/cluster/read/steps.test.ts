@@ -2,9 +2,22 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { windowMs } from '../../base/index.ts';
 import type { Fallback } from '../../model/index.ts';
+import { decisions } from '../decisions.ts';
+import type { Voucher } from '../messages.ts';
+import type { HeardNode } from './marks-exchange.ts';
 import type { ClusterRequest } from './request.ts';
-import { afterPlan, afterSetback, chooseSurvey, type NextStep, noAttempts, refusalOf } from './steps.ts';
+import {
+  afterPlan,
+  afterSetback,
+  afterVouchers,
+  chooseSurvey,
+  firstAttempt,
+  type NextStep,
+  refusalOf,
+  refusalOfVouchers,
+} from './steps.ts';
 
+const noAttempts = firstAttempt(7);
 const reach = { startMs: windowMs, stepMs: windowMs, stepsCount: 9, beforeMs: windowMs - 1, afterMs: 0 };
 const requests = {
   samples: { kind: 'samples' },
@@ -53,7 +66,8 @@ test('which survey an attempt gets', () => {
     ['aggregate', 'lost', 'fresh', 'pinned'],
   ];
   for (const [name, first, later, pinned] of table) {
-    const chosen = (isFirst: boolean, isPinned: boolean): string => chooseSurvey(requests[name], isFirst, isPinned);
+    const chosen = (isFirst: boolean, isPinned: boolean): string =>
+      chooseSurvey(requests[name], isFirst, isPinned, false);
     assert.deepEqual([chosen(true, false), chosen(false, false)], [first, later], name);
     if (pinned) assert.deepEqual([chosen(true, true), chosen(false, true)], [pinned, later], name);
   }
@@ -92,5 +106,41 @@ test('what follows a setback', () => {
   ];
   for (const [events, expected] of table) assert.equal(after(...events), expected, JSON.stringify(events));
   assert.deepEqual(afterSetback(noAttempts, failed('a'), false), { kind: 'give-up', fallback: failed('a') });
-  assert.equal(afterPlan({ ...noAttempts, excluded: new Map([['a', 'down']]) }, true), undefined);
+  assert.equal(afterPlan({ ...noAttempts, excluded: new Map([['a', failed('a')]]) }, true), undefined);
+  assert.equal(afterSetback(firstAttempt(0), changed, true).kind, 'give-up');
+});
+
+test('a read that gets vouchers never recalls its survey, and these reads get none', () => {
+  for (const request of [requests.samples, requests.firstRound]) {
+    assert.equal(refusalOfVouchers(request, true, undefined), undefined);
+    for (const isFirst of [true, false]) assert.equal(chooseSurvey(request, isFirst, false, true), 'vouched');
+    assert.equal(refusalOfVouchers(request, false, undefined)?.reason, 'old_member');
+    assert.deepEqual(refusalOfVouchers(request, true, failed('a')), failed('a'));
+  }
+  for (const request of [requests.stretch, { ...requests.firstRound, basis: 2 }])
+    assert.equal(refusalOfVouchers(request, true, undefined)?.reason, 'long_range');
+});
+
+test('the latest voucher counts, and is a fallback only if marks before it still matter', () => {
+  const range = { fromMs: 10, toMs: windowMs + 10 };
+  const table: [marked: (number | undefined)[], fromMs: number, reason?: string][] = [
+    [[0, windowMs], 10],
+    [[0, windowMs], 11, 'write_missed'],
+    [[windowMs], windowMs],
+    [[windowMs], windowMs + 1, 'write_missed'],
+    [[], Number.MAX_SAFE_INTEGER],
+    [[windowMs], Number.MAX_SAFE_INTEGER, 'write_missed'],
+    [[undefined, windowMs], 10, 'backlog'],
+  ];
+  for (const [marked, fromMs, reason] of table) {
+    const heard = new Map([['a', { marks: new Map(marked.map((start) => [start, {}])) } as unknown as HeardNode]]);
+    const vouchers = new Map<string, Voucher>([
+      ['a', { fromMs: 0, limit: 'recent_change' }],
+      ['b', { fromMs, limit: 'write_missed' }],
+    ]);
+    const vouched = afterVouchers({ heard, vouchers }, range, decisions.areVouchersEnough);
+    assert.deepEqual([vouched?.fromMs, vouched?.fallback?.reason], [fromMs, reason], `${marked.join()} from ${fromMs}`);
+    const withoutOne = afterVouchers({ heard, vouchers, leftOut: [failed('c')] }, range, decisions.areVouchersEnough);
+    assert.deepEqual(withoutOne, { fromMs: Infinity, fallback: failed('c') });
+  }
 });

@@ -5,19 +5,18 @@
 // While nothing changes, a read *recalls* the marks instead of asking first. Such a survey is only an assumption, until each member
 // has confirmed that its marks have been the same ever since it told them. They were then so when the read began, before any data
 // was read.
-import { errorMessage, reportIfBug, type Span } from '../../base/index.ts';
+import { errorMessage, present, reportIfBug, type Span } from '../../base/index.ts';
 import type { Fallback } from '../../model/index.ts';
 import type { NodeName, StoreId } from '../contracts.ts';
-import type { AssumedMarks } from '../messages.ts';
+import type { AssumedMarks, Voucher } from '../messages.ts';
 import type { Member } from '../cluster-state/index.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
-import type { HeardNode, MarksExchange } from './marks-exchange.ts';
+import type { HeardNode, MarksAsked, MarksExchange } from './marks-exchange.ts';
 import type { HealthTable } from './health.ts';
 import { Hedging } from './hedging.ts';
 
-/** In a warning, the reason for a member that was hedged. */
-export const slowText = 'it is slow';
+export const slowMember = (member: NodeName): Fallback => ({ reason: 'member_slow', member, detail: 'it is slow' });
 
 export interface Survey {
   readonly heard: ReadonlyMap<NodeName, HeardNode>;
@@ -33,13 +32,17 @@ export interface Survey {
   readonly hedged?: NodeName | undefined;
   /** Of a pinned survey. It differs between the surveys of one pin. */
   readonly number?: number;
+  /** Of a survey that has asked for them: one of each member that was heard. */
+  readonly vouchers?: ReadonlyMap<NodeName, Voucher> | undefined;
   /** Of a recalled survey: what each other member has to confirm. */
   readonly assumed?: ReadonlyMap<NodeName, AssumedMarks> | undefined;
 }
 
 export interface SurveyOptions {
   /** These are not asked, and count as unheard for these reasons. */
-  readonly excluded?: ReadonlyMap<NodeName, string>;
+  readonly excluded?: ReadonlyMap<NodeName, Fallback>;
+  /** All members must read the format `vouchers`. */
+  readonly asksVouchers?: boolean;
   /** By default, the survey waits for slow members. */
   readonly mayHedge?: boolean;
   readonly span?: Span | undefined;
@@ -67,6 +70,15 @@ export class Surveyor {
     const { clusterState, decisions, name: self } = this.#state;
     const areOthersWhole = decisions.countedLostStores(clusterState).length === 0 && !this.#health.avoided.has(self);
     return areOthersWhole && clusterState.members.some((member) => member.name === name && member.alone === 0);
+  }
+
+  /** A member that has lately not answered a survey, or too late. */
+  get absent(): Fallback | undefined {
+    for (const { name } of this.#state.clusterState.members) {
+      if (this.#health.shows(name, 'slow-marks')) return slowMember(name);
+      if (this.#health.shows(name, 'silent')) return { reason: 'member_failed', member: name };
+    }
+    return undefined;
   }
 
   /** The marks as members told them last. Undefined unless surveys have found them unchanged for a second, with no setback since. */
@@ -107,22 +119,27 @@ export class Surveyor {
    * Asks every member except the excluded ones. The cluster state may change meanwhile: compare the topology before and after.
    */
   async survey(fromMs: number, toMs: number, options: SurveyOptions = {}): Promise<Survey> {
-    const { excluded = new Map<NodeName, string>(), mayHedge = false, span } = options;
+    const { excluded = new Map<NodeName, Fallback>(), mayHedge = false, asksVouchers = false, span } = options;
+    // The time that a voucher waits for an owner says nothing about the member that gives it.
+    const excusedMs = asksVouchers ? this.#timing.voucherWaitMsMax : 0;
     const { clusterState, decisions } = this.#state;
     const { changesCount } = this.#marks;
     const heard = new Map<NodeName, HeardNode>();
-    const unheard = new Map<NodeName, string>();
+    const unheard = new Map<NodeName, Fallback>();
     const ask = async (member: Member, deadlineMs: number): Promise<void> => {
       const { name } = member;
       const failure = excluded.get(name);
       if (failure !== undefined) return void unheard.set(name, failure);
       try {
-        heard.set(name, await this.#hear(member, fromMs, toMs, deadlineMs, span));
+        heard.set(
+          name,
+          await this.#hear(member, { fromMs, toMs, asksVoucher: asksVouchers, span }, deadlineMs + excusedMs),
+        );
         unheard.delete(name);
       } catch (error) {
         reportIfBug(error);
         // A straggler may have been asked twice.
-        if (!heard.has(name)) unheard.set(name, errorMessage(error));
+        if (!heard.has(name)) unheard.set(name, { reason: 'member_failed', member: name, detail: errorMessage(error) });
       }
     };
     const lostStores = decisions.countedLostStores(clusterState);
@@ -132,8 +149,8 @@ export class Surveyor {
 
     const mayLeaveOut = (name: NodeName): boolean =>
       mayHedge && excluded.size + unheard.size === 0 && this.mayLeaveOut(name);
-    const straggler = await this.#askAll(ask, mayLeaveOut);
-    if (straggler !== undefined) unheard.set(straggler, slowText);
+    const straggler = await this.#askAll(ask, mayLeaveOut, excusedMs);
+    if (straggler !== undefined) unheard.set(straggler, slowMember(straggler));
     if (!isComplete()) {
       // A member that is only slow should not make an answer incomplete.
       const again = clusterState.members.filter(({ name }) => unheard.has(name) && !excluded.has(name));
@@ -146,29 +163,29 @@ export class Surveyor {
     else this.#steadySinceMs = Math.min(this.#steadySinceMs, this.#state.clock.monotonicMs());
     const hedged = straggler !== undefined && !heard.has(straggler) ? straggler : undefined;
     const maySpare = unheard.size + lostStores.length === 0;
-    const leftOut = Array.from(unheard, ([member, detail]): Fallback => ({
-      reason: detail === slowText ? 'member_slow' : 'member_failed',
-      member,
-      detail,
-    }));
-    return { heard: ordered(heard), warnings, leftOut, hedged, maySpare, avoided: this.#health.avoided };
+    const vouchers = asksVouchers
+      ? new Map(Array.from(heard, ([name, { voucher }]) => [name, present(voucher, 'a voucher')]))
+      : undefined;
+    const leftOut = [...unheard.values()];
+    return { heard: ordered(heard), vouchers, warnings, leftOut, hedged, maySpare, avoided: this.#health.avoided };
   }
 
   /** Resolves when all members have answered or failed, or else with the straggler that was not waited for. */
   async #askAll(
     ask: (member: Member, deadlineMs: number) => Promise<void>,
     mayLeaveOut: (name: NodeName) => boolean,
+    excusedMs: number,
   ): Promise<NodeName | undefined> {
     const { askDeadlineMs, briefAskDeadlineMs } = this.#timing;
     const [current] = this.#health.membersWith('slow-marks');
     const straggler = current !== undefined && mayLeaveOut(current) ? current : undefined;
-    const watch = this.#hedging.watch('slow-marks', (name) => straggler === undefined && mayLeaveOut(name));
+    const watch = this.#hedging.watch('slow-marks', (name) => straggler === undefined && mayLeaveOut(name), excusedMs);
     const answers = this.#state.clusterState.members
       .filter(({ name }) => name !== straggler)
       .map((member) =>
         watch.awaiting(
           ask(member, this.#health.shows(member.name, 'silent') ? briefAskDeadlineMs : askDeadlineMs),
-          member.name,
+          member.name === this.#state.name ? undefined : member.name,
         ),
       );
     try {
@@ -178,11 +195,11 @@ export class Surveyor {
     }
   }
 
-  #missing(members: readonly Member[], unheard: ReadonlyMap<NodeName, string>): string[] {
+  #missing(members: readonly Member[], unheard: ReadonlyMap<NodeName, Fallback>): string[] {
     const { diskTrouble } = this.#state;
     if (diskTrouble) return [`${diskTrouble}, so it can't ask other nodes; samples may be missing. Try another node`];
     return members.flatMap(({ name, alone }) => {
-      const reason = unheard.get(name);
+      const reason = unheard.get(name)?.detail;
       if (reason === undefined) return [];
       return [
         `no response from ${name} (${alone > 0 ? 'may have the only copy of some samples; ' : ''}${reason}); samples may be missing`,
@@ -190,11 +207,11 @@ export class Surveyor {
     });
   }
 
-  async #hear(member: Member, fromMs: number, toMs: number, deadlineMs: number, span?: Span): Promise<HeardNode> {
+  async #hear(member: Member, asked: MarksAsked, deadlineMs: number): Promise<HeardNode> {
     const { name } = member;
-    if (name === this.#state.name) return this.#marks.own(fromMs, toMs);
+    if (name === this.#state.name) return this.#marks.hearOwn(asked);
     try {
-      const heard = await this.#marks.hear(member, fromMs, toMs, deadlineMs, span);
+      const heard = await this.#marks.hear(member, asked, deadlineMs);
       this.#health.clear(name, 'silent');
       return heard;
     } catch (error) {

@@ -109,6 +109,6 @@ async function declinable<T>(evaluated: Promise<T>): Promise<T> {
     return await evaluated;
   } catch (error) {
     if (!(error instanceof TimbalaError) || /^(?:PART|STORAGE|STORE|LOG|READ)_/.test(error.code)) throw error;
-    throw new TimbalaError('READ_NOT_SHARED', error.message, { cause: error });
+    throw new TimbalaError('READ_NOT_SHARED', { what: error.message, causeCode: error.code }, { cause: error });
   }
 }

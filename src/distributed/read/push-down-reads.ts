@@ -1,7 +1,8 @@
 // Gets the fragments of one query's aggregations, so that each partition is in exactly one of them, with all acknowledged samples. Where
-// the dirty marks show an owner to be complete, that takes one read. Elsewhere the members first compare digests (agreement.ts), and this
-// node makes the fragments of disputed partitions from their samples. If all that is declined, the engine reads samples.
-import { kib, present, reportIfBug, secondMs } from '../../base/index.ts';
+// the dirty marks show an owner to be complete, that takes one read. Elsewhere the members first compare digests of what they can't vouch
+// for (agreement.ts), and this node makes the fragments of disputed partitions from their samples. If all that is declined, the engine
+// reads samples.
+import { present, reportIfBug } from '../../base/index.ts';
 import {
   type Fallback,
   fallbackOf,
@@ -23,7 +24,6 @@ import {
   type SelectRequest,
   selectRolledUp,
   type StoredShare,
-  type TimeRange,
 } from '../../promql/index.ts';
 import type { Reader } from '../../storage/index.ts';
 import {
@@ -36,34 +36,23 @@ import {
   type StepRun,
 } from './agreement.ts';
 import { answerDigests } from './digest-answer.ts';
-import type { QueryReads } from './query-reads.ts';
+import { isWorthAgreeing, recentFromMs, samplesBytesOf } from './large-reads.ts';
+import type { QueryReads, SharedRetries } from './query-reads.ts';
 import type { WorkerRequest } from './read-protocol.ts';
 import { SegmentSession } from './segment-session.ts';
 import type { ToldDigests } from './slice-digests.ts';
 import { encodeWanted } from './wanted.ts';
 
-/** To read less than this as samples costs less than a further round. */
-const agreedBytesMin = 1024 * kib;
-
-/** Roughly what a read of samples fetches: two copies of the labels, and of a value every 15 s. */
-function samplesBytesOf(seriesCount: number, rangeMs: number): number {
-  return 2 * seriesCount * (300 + (8 * rangeMs) / (15 * secondMs));
-}
-
-export function isWorthAgreeing(seriesCount: number, { startMs, endMs }: TimeRange): boolean {
-  return samplesBytesOf(seriesCount, endMs - startMs) >= agreedBytesMin;
-}
-
 /** Estimates and comparisons cover exactly the series that the aggregation reads, so that they neither cost nor tell more. */
 const selectorsOf = ({ matchers, permitted = [[]] }: FragmentRequest): Matcher[][] =>
   permitted.map((more) => [...matchers, ...more]);
 
-/** The way after a push-down was declined. `comparisonsCount`: those that were begun for it so far. */
-export function wayAfter({ reason }: Fallback, comparisonsCount: number): 'comparison' | 'samples' {
-  if (comparisonsCount === 0) return reason === 'recent' || reason === 'backlog' ? 'comparison' : 'samples';
+/** The way after a push-down was declined. `hasCompared`: a comparison was begun for it. */
+export function wayAfter({ reason }: Fallback, hasCompared: boolean, retries: SharedRetries): 'comparison' | 'samples' {
+  if (!hasCompared) return reason === 'recent' || reason === 'backlog' ? 'comparison' : 'samples';
   // The digests vouch for the old aggregators only. A bucket would fail new ones too.
   const isLost = fallbackSorts[reason] === 'passing' && reason !== 'bucket_unavailable';
-  return isLost && comparisonsCount < readAttemptsMax ? 'comparison' : 'samples';
+  return isLost && retries.leftCount > 0 ? 'comparison' : 'samples';
 }
 
 export interface PushDownHost {
@@ -87,6 +76,7 @@ interface Agreed {
 interface Asked<Sum extends FragmentSum> extends FragmentRequest {
   readonly begin: BeginSum<Sum>;
   readonly control: QueryControl;
+  readonly retries: SharedRetries;
 }
 
 export class PushDownReads {
@@ -105,7 +95,8 @@ export class PushDownReads {
     control: QueryControl,
   ): Promise<Tried<Sum>> {
     const [{ reads }, { reach, format }, key] = [this.#host, request, selectorsOf(request).join(' or ')];
-    const asked = { ...request, begin, control };
+    const retries = { leftCount: readAttemptsMax - 1 };
+    const asked = { ...request, begin, control, retries };
     try {
       const known = this.#agreed.get(key);
       const isAgreed = known !== undefined && known.agreement.covers(rangeOfSteps(reach));
@@ -113,10 +104,11 @@ export class PushDownReads {
         ? this.#byAgreement(asked, known)
         : this.#ofOwners(asked, rangeOfSteps(reach), { kind: 'push-down', reach, format, pin: reads.pinOfStretches }));
       // A later round of an agreement is never retried by itself, because it needs a new comparison first.
-      for (let comparisonsCount = isAgreed ? 1 : 0; tried.kind === 'declined'; comparisonsCount++) {
-        if (wayAfter(tried.fallback, comparisonsCount) === 'samples') break;
+      for (let hasCompared = isAgreed; tried.kind === 'declined'; hasCompared = true) {
+        if (wayAfter(tried.fallback, hasCompared, retries) === 'samples') break;
+        if (hasCompared) retries.leftCount--;
         this.#agreed.delete(key);
-        const agreed = await this.#agree(request, control);
+        const agreed = await this.#agree(asked);
         if (agreed.kind === 'done') this.#agreed.set(key, agreed.value);
         tried = agreed.kind === 'done' ? await this.#byAgreement(asked, agreed.value) : agreed;
       }
@@ -129,8 +121,8 @@ export class PushDownReads {
     }
   }
 
-  async #agree(request: FragmentRequest, control: QueryControl): Promise<Tried<Agreed>> {
-    const [{ reads }, { reach }, selectors] = [this.#host, request, selectorsOf(request)];
+  async #agree(request: Asked<FragmentSum>): Promise<Tried<Agreed>> {
+    const [{ reads }, { reach, control, retries }, selectors] = [this.#host, request, selectorsOf(request)];
     const { fromMs: startMs, toMs: endMs } = rangeOfSteps(reach);
     const counts = await this.#host.estimate(
       selectors.map((matchers) => ({ matchers, startMs, endMs })),
@@ -143,7 +135,7 @@ export class PushDownReads {
       return reads.decline('comparison', { reason: 'few_samples' });
     const [pin, counted] = [reads.newPin(), new CountedControl(control)];
     try {
-      const tried = await agree(reach, (asked) => this.#digests(selectors, asked, pin, counted));
+      const tried = await agree(reach, (asked) => this.#digests(selectors, asked, { pin, retries }, counted));
       return tried.kind === 'done' ? { kind: 'done', value: { agreement: tried.value, pin, seriesCount } } : tried;
     } finally {
       counted.giveBack();
@@ -153,14 +145,23 @@ export class PushDownReads {
   async #digests(
     selectors: readonly (readonly Matcher[])[],
     { fromMs, toMs, sliceMs, isFirstRound, partitions }: AskedDigests,
-    pin: number,
+    { pin, retries }: { readonly pin: number; readonly retries: SharedRetries },
     control: QueryControl,
   ): Promise<Tried<ToldDigests[]>> {
     const { reads, reader } = this.#host;
     const [wanted, format] = [{ selectors, sliceMs }, selectors.length > 1 ? 'selectors' : undefined];
     const selection = { fromMs, toMs, wanted: encodeWanted({ kind: 'digests', request: wanted }) };
-    const request = { kind: 'compare', isFirstRound, basis: reads.pinOfStretches, partitions, pin, format } as const;
-    const tried = await reads.read({ way: 'comparison', selection, request }, control, (plan, memory) => {
+    const asksVouchers = isFirstRound && toMs >= recentFromMs(reader.clock.nowMs());
+    const request = {
+      kind: 'compare',
+      isFirstRound,
+      asksVouchers,
+      basis: reads.pinOfStretches,
+      partitions,
+      pin,
+      format,
+    } as const;
+    const tried = await reads.read({ way: 'comparison', selection, request, retries }, control, (plan, memory) => {
       const frames = new Map<string, Uint8Array>();
       let own: Uint8Array | undefined;
       return {
@@ -196,13 +197,13 @@ export class PushDownReads {
 
   /** Each fragment is released when the sum has it. This node's comes first, and the others in the order of their sources' names. */
   async #ofOwners<Sum extends FragmentSum>(
-    { encoded, begin, control }: Asked<Sum>,
+    { encoded, begin, control, retries }: Asked<Sum>,
     { fromMs, toMs }: ClosedRange,
     request: WorkerRequest,
   ): Promise<Tried<Sum>> {
     const { reads, reader } = this.#host;
     const selection = { fromMs, toMs, wanted: encoded };
-    const tried = await reads.read({ way: 'push_down', selection, request }, control, (plan, memory) => {
+    const tried = await reads.read({ way: 'push_down', selection, request, retries }, control, (plan, memory) => {
       const [sum, missing] = [begin(plan.selection, memory), new Set(plan.others)];
       const add = (frame: Uint8Array): void => {
         sum.add(frame);
@@ -236,7 +237,7 @@ export class PushDownReads {
     const detail = `${run.disputed.length} partitions are read as samples`;
     this.#host.reads.decline('push_down', { reason: 'copies_differ', detail });
     const seriesPerPartition = Number.isFinite(seriesCount) ? seriesCount / agreement.filledCount : 1;
-    const bytesPerWeight = 2 * samplesBytesOf(seriesPerPartition, run.toMs - run.fromMs);
+    const bytesPerWeight = 2 * samplesBytesOf(seriesPerPartition, { startMs: run.fromMs, endMs: run.toMs });
     const batches = inBatches({ items: run.disputed, weightOf: () => 1, bytesPerWeight }, control, (batch, bounded) =>
       this.#evaluate(encoded, run, this.#asOneStore(bitmapOf(batch)), bounded),
     );

@@ -2,7 +2,8 @@
 import { createInlineChannel } from '../../ports/index.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Handlers, mib, RpcPeer, TimbalaError } from '../../base/index.ts';
+import { SimClock } from '../../../sim/clock.ts';
+import { dayMs, type Handlers, mib, RpcPeer, TimbalaError } from '../../base/index.ts';
 import type { PlanEvent, ReadEvent } from '../../cluster/index.ts';
 import { encodeLabels, Labels, SampleBuffer } from '../../model/index.ts';
 import { LimitedQueryControl } from '../../promql/index.ts';
@@ -17,10 +18,10 @@ const ownBytes = 400 * mib;
 
 function sessionOver(events: (ReadEvent | Promise<ReadEvent>)[]) {
   const [workerEnd, mainEnd] = createInlineChannel();
-  const next = async (): Promise<ReadEvent> => {
+  const next = async (): Promise<ReadEvent[]> => {
     const event = await events.shift();
     assert(event);
-    return event;
+    return [event];
   };
   void new RpcPeer(mainEnd, {
     open: next,
@@ -32,6 +33,7 @@ function sessionOver(events: (ReadEvent | Promise<ReadEvent>)[]) {
   } satisfies Handlers);
   const opened = { count: 0 };
   const reader = {
+    clock: new SimClock(dayMs),
     partitionOf: () => 0,
     openQuerySession: () => {
       opened.count++;
@@ -52,7 +54,7 @@ function sessionOver(events: (ReadEvent | Promise<ReadEvent>)[]) {
 const selection = { fromMs: 0, toMs: 9, wanted: new Uint8Array() };
 const segment = { fromMs: 0, toMs: 9, partitions: Uint8Array.of(1) };
 const plan: PlanEvent = { kind: 'plan', selection, own: [segment], others: [], othersFromMs: Infinity, overlaps: [] };
-const end: ReadEvent = { kind: 'complete', retries: [] };
+const end: ReadEvent = { kind: 'complete', retries: [], retriesCount: 0 };
 const request = { matchers: [], startMs: 0, endMs: 9 };
 
 test('an abandoned attempt frees its memory', async () => {

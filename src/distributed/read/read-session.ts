@@ -1,7 +1,7 @@
 // The whole cluster as a Queryable, for one query. The main thread plans the read and forwards the answers of other
 // nodes. The worker reads this node's segments from its own reader, without encoding it.
 import { assert, errorMessage, hasCode, sortChecked, utf8Text } from '../../base/index.ts';
-import type { ReadSelection } from '../../cluster/index.ts';
+import type { OwnShare, ReadSelection } from '../../cluster/index.ts';
 import { compareUtf8, type Fallback, Labels, type ReadNote, type ReadSegment, type Tried } from '../../model/index.ts';
 import {
   type BeginSum,
@@ -19,9 +19,11 @@ import {
 import { labelsBytesUsual, type ReadSession } from '../../storage/index.ts';
 import { AnswerUnion } from './answer-union.ts';
 import { knownSeries } from './known-series.ts';
+import { isLargeRead, recentFromMs } from './large-reads.ts';
 import { ListedSeries } from './listed-series.ts';
 import { PushDownReads } from './push-down-reads.ts';
 import { type BeginAttempt, type Gathering, QueryReads, type QueryReadsOptions } from './query-reads.ts';
+import type { WorkerRequest } from './read-protocol.ts';
 import { SegmentSession } from './segment-session.ts';
 import { readTextFrame } from './text-frame.ts';
 import { encodeWanted, type WantedLabels } from './wanted.ts';
@@ -39,7 +41,7 @@ export class ClusterSession implements Queryable {
   readonly #reads: QueryReads;
   readonly #pushDowns: PushDownReads;
   readonly #lacks = new Set<string>();
-  #ownedFraction: Promise<number | undefined> | undefined;
+  #askedOwnership: Promise<OwnShare | undefined> | undefined;
   /** Set if the bucket has failed other nodes, which are now asked for what they have without it. */
   #ofOthersBucket: string | undefined;
   /** False if other nodes were read for the older half of a selected range. Usually they are read for the current window only. */
@@ -95,16 +97,41 @@ export class ClusterSession implements Queryable {
     this.#reads.pinOfStretches ??= this.#reads.newPin();
   }
 
-  /** A hash spreads the series, so those of this node are a sample of all. If it owns none, the estimates are infinite. */
+  get #ownership(): Promise<OwnShare | undefined> {
+    return (this.#askedOwnership ??= this.#options.main.call('ownership', undefined));
+  }
+
   async estimate(requests: readonly SelectRequest[], control: QueryControl): Promise<number[] | undefined> {
-    const fraction = await (this.#ownedFraction ??= this.#options.main.call('ownedFraction', undefined));
-    if (fraction === undefined) return undefined;
+    const ownership = await this.#ownership;
+    return ownership?.isSharded ? this.#countSeries(requests, ownership, control) : undefined;
+  }
+
+  /** A hash spreads the series, so those of this node are a sample of all. If it owns none, the estimates are infinite. */
+  async #countSeries(
+    requests: readonly SelectRequest[],
+    { share }: OwnShare,
+    control: QueryControl,
+  ): Promise<number[]> {
     const session = this.#options.reader.openQuerySession();
     try {
-      return (await session.countSeries(requests, control)).map((count) => (fraction ? count / fraction : Infinity));
+      return (await session.countSeries(requests, control)).map((count) => (share ? count / share : Infinity));
     } finally {
       session.close();
     }
+  }
+
+  async #asksVouchers(requests: readonly SelectRequest[], control: QueryControl): Promise<boolean> {
+    const { reader, oneCopyOf } = this.#options;
+    const fromMs = recentFromMs(reader.clock.nowMs());
+    const recent = requests
+      .filter(({ endMs }) => endMs >= fromMs)
+      .map(({ matchers, startMs, endMs }) => ({ matchers, startMs: Math.max(startMs, fromMs), endMs }));
+    if (oneCopyOf !== undefined || recent.length === 0) return false;
+    const ownership = await this.#ownership;
+    if (!ownership || ownership.isAlone) return false;
+    if (isLargeRead(recent, await this.#countSeries(recent, ownership, control))) return true;
+    this.#reads.decline('one_owner', { reason: 'few_samples' });
+    return false;
   }
 
   fragments<Sum extends FragmentSum>(
@@ -154,33 +181,41 @@ export class ClusterSession implements Queryable {
     const wanted = encodeWanted({ kind: 'samples', requests: sparingly });
     const fromMs = Math.min(...requests.map(({ startMs }) => startMs));
     const toMs = Math.max(...requests.map(({ endMs }) => endMs));
-    const gathered = await this.#read('samples', { fromMs, toMs, wanted }, partitions, control, (planned, attempt) => {
-      const union = new AnswerUnion(requests.length);
-      let own: readonly { readonly series: readonly SelectedSeries[] }[] = [];
-      return {
-        begin: async (session) => {
-          this.isMostlyOwn &&= planned.othersFromMs > (fromMs + toMs) / 2;
-          if (planned.own.length > 0) own = await this.#shown(session, planned.own).select(requests, attempt);
-          const series = own.map((selection) => selection.series);
-          return new Map(
-            planned.overlaps.map(({ from, segments }) => {
-              const known = knownSeries(this.#options.reader, series, segments, () => attempt.check());
-              for (const { length } of known) attempt.addBytes(length);
-              return [from, encodeWanted({ kind: 'samples', requests, known })];
+    // Partitions are named if their copies differ, so no voucher would cover them.
+    const asksVouchers = !partitions && (await this.#asksVouchers(requests, control));
+    const gathered = await this.#read(
+      'samples',
+      { fromMs, toMs, wanted },
+      { partitions, asksVouchers },
+      control,
+      (planned, attempt) => {
+        const union = new AnswerUnion(requests.length);
+        let own: readonly { readonly series: readonly SelectedSeries[] }[] = [];
+        return {
+          begin: async (session) => {
+            this.isMostlyOwn &&= planned.othersFromMs > (fromMs + toMs) / 2;
+            if (planned.own.length > 0) own = await this.#shown(session, planned.own).select(requests, attempt);
+            const series = own.map((selection) => selection.series);
+            return new Map(
+              planned.overlaps.map(({ from, segments }) => {
+                const known = knownSeries(this.#options.reader, series, segments, () => attempt.check());
+                for (const { length } of known) attempt.addBytes(length);
+                return [from, encodeWanted({ kind: 'samples', requests, known })];
+              }),
+            );
+          },
+          add: (source, frame) => union.add(source, frame),
+          finish: () =>
+            requests.map(({ sparing }, request) => {
+              const ofOwn = own[request]?.series ?? [];
+              const series = union.series(request, ofOwn, sparing, () => control.check());
+              // The series of this node were counted when they were found.
+              control.addBytes(labelsBytesUsual * (series.length - ofOwn.length));
+              return { series };
             }),
-          );
-        },
-        add: (source, frame) => union.add(source, frame),
-        finish: () =>
-          requests.map(({ sparing }, request) => {
-            const ofOwn = own[request]?.series ?? [];
-            const series = union.series(request, ofOwn, sparing, () => control.check());
-            // The series of this node were counted when they were found.
-            control.addBytes(labelsBytesUsual * (series.length - ofOwn.length));
-            return { series };
-          }),
-      };
-    });
+        };
+      },
+    );
     return gathered.finish();
   }
 
@@ -191,14 +226,14 @@ export class ClusterSession implements Queryable {
   async #read<G extends Gathering>(
     way: 'samples' | 'labels',
     selection: ReadSelection,
-    partitions: Uint8Array | undefined,
+    terms: Pick<Extract<WorkerRequest, { kind: 'samples' }>, 'partitions' | 'asksVouchers'>,
     control: QueryControl,
     begin: BeginAttempt<G>,
   ): Promise<G> {
     const { oneCopyOf: partition } = this.#options;
     const tried = await this.#reads.read(
       partition === undefined
-        ? { way, selection, request: { kind: 'samples', partitions, pin: this.#reads.pinOfStretches } }
+        ? { way, selection, request: { kind: 'samples', ...terms, pin: this.#reads.pinOfStretches } }
         : { way: 'one_copy', selection, request: { kind: 'one-copy', partition } },
       control,
       begin,
@@ -278,6 +313,6 @@ export class ClusterSession implements Queryable {
         },
       };
     };
-    return (await this.#read('labels', selection, partitions, control, gathering)).found;
+    return (await this.#read('labels', selection, { partitions }, control, gathering)).found;
   }
 }

@@ -18,6 +18,7 @@ export function readerForReplica(
     digests: (extent) => cells.digests(extent),
     digestsOf: (partitions, startMs, endMs) => cells.digestsOf(partitions, startMs, endMs),
     scan: (extent) => cells.scan(extent),
+    newestMs: () => cells.newestMs(),
     heldPartitions: () => cells.heldPartitions(),
     read: (...asked) => answers.read(...asked),
   };

@@ -70,6 +70,7 @@ export interface ReplicaReader {
   digests(extent: Extent): Promise<WindowDigest[][]>;
   digestsOf(partitions: Uint32Array, startMs: number, endMs: number): Promise<Digest[]>;
   scan(extent: Extent): AsyncIterable<SamplesPayload>;
+  newestMs(): Promise<number | undefined>;
   heldPartitions(): Promise<Uint32Array>;
   /** A fragment fails with READ_NOT_SHARED after `fragmentMsMax`. `isCancelled` also ends a loop during which `signal` can't fire. */
   read(
@@ -112,6 +113,7 @@ export class ReplicaStore implements LocalStore {
   readonly #options: ReplicaStoreOptions;
   #isReady = false;
   #ready: Promise<Float64Array> | undefined;
+  #groupingsCount = 0;
   #position = 0;
   #recoveredPosition = 0;
   #reach: StoreReach = {
@@ -192,18 +194,21 @@ export class ReplicaStore implements LocalStore {
 
   /** Divides later requests by these groups of partitions. By default, each partition is a group. */
   setGroups(groups: WriteGroups): void {
+    this.#groupingsCount++;
     this.#options.ingester.setGroups(groups);
   }
 
   async decode(body: Uint8Array, taken: WriteTerms = {}): Promise<ReplicaWrite> {
     const { ingester } = this.#options;
     this.#sendReleases();
+    const groupingsCount = this.#groupingsCount;
     const decoded = await refusing(() => ingester.decode(body, taken));
     return new ReplicaWrite(
       ingester,
       decoded,
       (append) => this.#appended(append),
       () => this.#releaseSoon(decoded.writeId),
+      () => this.#groupingsCount === groupingsCount,
     );
   }
 
@@ -256,6 +261,10 @@ export class ReplicaStore implements LocalStore {
    */
   digestsOf(partitions: Uint32Array, startMs: number, endMs: number): Promise<Digest[]> {
     return refusing(() => this.#options.reader.digestsOf(partitions, startMs, endMs));
+  }
+
+  newestMs(): Promise<number | undefined> {
+    return this.#options.reader.newestMs();
   }
 
   heldPartitions(): Promise<Uint32Array> {
@@ -371,6 +380,7 @@ function rulesOf(deletes: readonly DeleteRequest[]): RequestedDelete[] {
 /** A decoded request of a client. The ingester keeps it for the protocols. */
 class ReplicaWrite {
   readonly samplesCount: number;
+  readonly newestMs: number;
   /** One partition for each group (`setGroups`) in the request. It stands for the whole group. */
   readonly partitions: Uint32Array;
   readonly rejections: readonly WriteRejection[];
@@ -378,6 +388,7 @@ class ReplicaWrite {
   readonly written: WrittenCounts;
   readonly hasCompanions: boolean;
   readonly release: () => void;
+  readonly hasCurrentGroups: () => boolean;
   readonly #ingester: ReplicaIngester;
   readonly #writeId: number;
   readonly #payloads: readonly GroupPayload[];
@@ -385,11 +396,14 @@ class ReplicaWrite {
 
   constructor(
     ingester: ReplicaIngester,
-    { writeId, samplesCount, groups, rejections, written, hasCompanions, payloads }: DecodedRequest,
+    { writeId, samplesCount, newestMs, groups, rejections, written, hasCompanions, payloads }: DecodedRequest,
     appended: (append: () => Promise<AppendedCells>) => Promise<Float64Array>,
     release: () => void,
+    hasCurrentGroups: () => boolean,
   ) {
     this.release = release;
+    this.hasCurrentGroups = hasCurrentGroups;
+    this.newestMs = newestMs;
     this.#ingester = ingester;
     this.#appended = appended;
     this.#writeId = writeId;

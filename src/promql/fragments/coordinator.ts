@@ -119,8 +119,10 @@ export class FragmentCoordinator {
     const tried = await this.#ask({ ...request, task: 'alike' }, reach, beginAlike, control);
     if (tried.kind === 'done')
       return tried.value.named.size <= 1 ? { kind: 'done', value: tried.value.inner } : this.#scattered();
-    // Members of release 0.2.0 aggregate plain floats only.
-    return isDeclinedFor(tried, 'old_member') ? this.#ask(request, reach, begin, control) : tried;
+    // Members of release 0.2.0 aggregate plain floats only. That is known before any member is asked.
+    return isDeclinedFor(tried, 'old_member') && tried.fallback.member === undefined
+      ? this.#ask(request, reach, begin, control)
+      : tried;
   }
 
   #scattered(): Tried<never> {

@@ -189,5 +189,8 @@ class LedSeries implements SelectedSeries {
 
 /** The coordinator then reads the samples itself. Other owners may have the histograms, and otherwise it warns. */
 function refuseLack(): never {
-  throw new TimbalaError('READ_NOT_SHARED', 'some histograms are missing on this node');
+  throw new TimbalaError('READ_NOT_SHARED', {
+    what: 'some histograms are missing on this node',
+    causeCode: 'READ_INCOMPLETE',
+  });
 }

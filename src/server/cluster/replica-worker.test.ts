@@ -36,7 +36,11 @@ function stage() {
     spawn() {
       const [channel, there] = createInlineChannel();
       const handlers = { heldPartitions: () => [7], openScan: () => ({}), nextOfScan: () => ({}), closeScan: () => {} };
-      void new RpcPeer(there, { ...handlers, nextOfRead: () => Uint8Array.of(ofReplica), closeRead: () => {} });
+      void new RpcPeer(there, {
+        ...handlers,
+        nextOfRead: () => ({ frames: [Uint8Array.of(ofReplica)], isOver: false }),
+        closeRead: () => {},
+      });
       const { promise: ended, resolve: end } = Promise.withResolvers<unknown>();
       running.add(end);
       const terminate = async (): Promise<void> => {

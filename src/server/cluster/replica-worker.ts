@@ -49,6 +49,7 @@ export class ReplicaWorker {
     this.reader = {
       digests: (...all) => this.#call((reader) => reader.digests(...all)),
       digestsOf: (...all) => this.#call((reader) => reader.digestsOf(...all)),
+      newestMs: () => this.#call((reader) => reader.newestMs()),
       heldPartitions: () => this.#call((reader) => reader.heldPartitions()),
       scan: (...all) => this.#worker.iterate((peer) => this.#readerOf(peer).scan(...all)),
       read: (selection, segments, signal) => this.#read(selection, segments, signal),

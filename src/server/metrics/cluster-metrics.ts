@@ -39,10 +39,11 @@ const writeHelps: Helps<ClusterCounters['write']> = {
 const readHelps: Helps<ClusterCounters['read']> = {
   shared: 'Reads in which this node tried to let other nodes aggregate or count their own series.',
   notShared: 'Reads in which other nodes could not aggregate, because the repair backlog was too large.',
-  agreements: 'Aggregations of recent samples for which the owners compared their copies.',
+  agreements: 'Aggregations of recent samples that their owners evaluated, after comparing their copies if needed.',
   disputed: 'Parts of such aggregations in which copies differed, so that some series were read as samples.',
   plans: 'Plans of cluster reads. A read may need several.',
   early: 'Read plans that saved a round trip, because the repair backlog had not changed for a while.',
+  vouched: 'Plans of large reads of recent samples that needed only one owner of each series.',
   plannedPartitions:
     'Partitions for which reads worked out which nodes to ask, because their repair backlog or the members had changed.',
   sources: 'Nodes that cluster reads have read from.',
@@ -180,7 +181,7 @@ function protocolFamilies({ write, read, fallbacks, repair, fill, drop }: Cluste
     ...familiesOf(counterRows('timbala_cluster_read', readHelps), [read]),
     family(
       'timbala_cluster_read_fallbacks_total',
-      'Reads that began again, and aggregations that other nodes did not evaluate after all, by reason.',
+      'Reads that began again or needed several owners, and aggregations that were not pushed down, by reason.',
       countedReasons.map((reason) => [fallbacks[reason] ?? 0, 'reason', reason] as const),
     ),
     ...familiesOf(counterRows('timbala_cluster_repair', repairHelps), [repair]),

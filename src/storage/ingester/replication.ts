@@ -18,7 +18,7 @@ import {
   type SamplesPayload,
 } from '../../model/index.ts';
 import { assert, hasCode, mib, nothingStored, TimbalaError } from '../../base/index.ts';
-import { bodyBytesMax, rejectedRef, type SeriesBody, type WireBatch } from '../../wasm/index.ts';
+import { bodyBytesMax, rejectedRef, type SampleBatch, type SeriesBody, type WireBatch } from '../../wasm/index.ts';
 import type { ActiveSeries } from '../active-series/active-series.ts';
 import type { AdmissionTerms } from '../active-series/admission.ts';
 import type { AppendedCells, AppliedDeletes, DecodedRequest, GroupPayload, RegisteredSeries } from '../contracts.ts';
@@ -132,6 +132,7 @@ export class IngesterReplication {
       const { columns, bodies, rejections, written } = this.#host.ifItCanFit(live, before, () =>
         ingest.take(request, live, this.#tombstones, answers ? { ...taken, answers } : taken),
       );
+      const newestMs = newestMsOf(columns);
       head.stageCopy(columns);
       head.markPassing();
       if (this.#groupedHeadId !== headId) head.setGroups(this.#destinations.groupOf);
@@ -142,7 +143,16 @@ export class IngesterReplication {
         const payloads = this.#payloads(writeId, groups, live);
         this.#uses.set(writeId, differenceOf(useOf(live), before));
         const hasCompanions = request.hasMoreThanFloats && taken.takesCompanions !== false;
-        return { writeId, samplesCount, groups, rejections, written: written(samplesCount), hasCompanions, payloads };
+        return {
+          writeId,
+          samplesCount,
+          newestMs,
+          groups,
+          rejections,
+          written: written(samplesCount),
+          hasCompanions,
+          payloads,
+        };
       } catch (error) {
         this.#kept.release(writeId);
         throw error;
@@ -371,6 +381,19 @@ export class IngesterReplication {
   async settled(): Promise<void> {
     await Promise.allSettled(this.#appends);
   }
+}
+
+/** Leaves out the rows of refused series. It reads the timestamps in halves, because a bigint for each would be allocated. */
+function newestMsOf({ refs, samplesEnd, timestampsMs }: SampleBatch): number {
+  const halves = new Int32Array(timestampsMs.buffer, timestampsMs.byteOffset, 2 * timestampsMs.length);
+  let newestMs = Number.NEGATIVE_INFINITY;
+  for (let row = 0, at = 0; row < refs.length; row++) {
+    const end = samplesEnd[row] as number;
+    if ((refs[row] as number) >= rejectedRef) at = end;
+    for (; at < end; at++)
+      newestMs = Math.max(newestMs, (halves[2 * at + 1] as number) * 2 ** 32 + ((halves[2 * at] as number) >>> 0));
+  }
+  return newestMs;
 }
 
 function encodeStaged(

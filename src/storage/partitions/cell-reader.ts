@@ -86,6 +86,19 @@ export class CellReader {
     if (!payload.isEmpty) yield await this.#reader.ingester.call('encode', payload.take());
   }
 
+  /** No sample is newer, even if it is hidden or can't be read. Undefined if there are none. */
+  async newestMs(): Promise<number | undefined> {
+    const session = this.#reader.openSession();
+    try {
+      const { parts, unflushed } = (await session.extent()).catalog;
+      const ofHeads = (await session.headRanges()).map(({ endMs }) => endMs);
+      const endsMs = [...ofHeads, ...[...parts, ...unflushed].map(({ maxTimeMs }) => maxTimeMs)];
+      return endsMs.length > 0 ? endsMs.reduce((newest, endMs) => Math.max(newest, endMs)) : undefined;
+    } finally {
+      session.close();
+    }
+  }
+
   /** The partitions for which this node holds samples, ascending. */
   async heldPartitions(): Promise<Uint32Array<ArrayBuffer>> {
     const session = this.#reader.openSession();

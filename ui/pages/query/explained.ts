@@ -53,6 +53,7 @@ export interface Read {
 const words: Readonly<Record<string, string>> = {
   samples: 'Reading samples',
   labels: 'Reading labels',
+  one_owner: 'Asking only one replica',
   push_down: 'Aggregating at the owners',
   comparison: 'Comparing replicas',
   complete: 'succeeded',
@@ -65,6 +66,9 @@ const words: Readonly<Record<string, string>> = {
   cluster_changed: 'the cluster changed meanwhile',
   backlog_changed: 'the repair backlog changed meanwhile',
   backlog: 'these samples still await repair',
+  recent_change: 'a node has restarted, or the members have changed',
+  write_missed: 'a replica has missed a write',
+  write_pending: 'a replica is late with a write',
   copies_differ: 'the replicas of some series differ, so those were read as samples',
   no_owner: 'no owner of some series responded',
   old_member: 'a node runs an older version',
@@ -76,7 +80,8 @@ const words: Readonly<Record<string, string>> = {
   data_unreadable: 'some data could not be read',
   bug: 'it met a bug, which the log names',
   all_local: 'this node has all series',
-  recent: 'replicas of recent samples must be compared first',
+  recent: 'replicas of recent samples must be checked first',
+  long_range: 'the query reads more than 32 days',
   few_samples: 'so few samples are quicker to read',
 };
 
