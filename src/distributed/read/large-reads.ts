@@ -1,6 +1,6 @@
 // Which reads are large enough for a further round between the members to pay: a comparison before a push-down, or a survey with vouchers.
 import { kib, secondMs, windowMs } from '../../base/index.ts';
-import type { TimeRange } from '../../promql/index.ts';
+import { Hints, type Selection, type SelectRequest, type TimeRange } from '../../promql/index.ts';
 
 /** To read less than this as samples costs less than a further round. */
 const largeBytesMin = 1024 * kib;
@@ -19,3 +19,31 @@ export const isWorthAgreeing = (seriesCount: number, range: TimeRange): boolean 
 
 /** The start of the window before the current one. Older samples usually have no dirty marks that a voucher could spare. */
 export const recentFromMs = (nowMs: number): number => (Math.floor(nowMs / windowMs) - 1) * windowMs;
+
+/** The parts of these requests that read recent samples. */
+export function recentOf(requests: readonly SelectRequest[], nowMs: number): SelectRequest[] {
+  const fromMs = recentFromMs(nowMs);
+  return requests
+    .filter(({ endMs }) => endMs >= fromMs)
+    .map(({ matchers, startMs, endMs }) => ({ matchers, startMs: Math.max(startMs, fromMs), endMs }));
+}
+
+/**
+ * How many recent series the selectors of a thread have found last. An estimate wakes two other threads, which rules and dashboards with
+ * few series should not pay for each time. If a selector has grown, one read takes the way of a small one.
+ */
+export class FoundCounts {
+  readonly #counts = new Hints<number>();
+
+  note(requests: readonly SelectRequest[], selections: readonly Selection[], nowMs: number): void {
+    for (const [at, { matchers, endMs }] of requests.entries())
+      if (endMs >= recentFromMs(nowMs)) this.#counts.set(matchers.join(), selections[at]?.series.length);
+  }
+
+  wereFew(requests: readonly SelectRequest[]): boolean {
+    return !isLargeRead(
+      requests,
+      requests.map(({ matchers }) => this.#counts.get(matchers.join()) ?? Infinity),
+    );
+  }
+}

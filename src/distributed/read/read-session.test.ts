@@ -3,12 +3,13 @@ import { createInlineChannel } from '../../ports/index.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
-import { dayMs, type Handlers, mib, RpcPeer, TimbalaError } from '../../base/index.ts';
+import { dayMs, type Handlers, hourMs, mib, RpcPeer, TimbalaError } from '../../base/index.ts';
 import type { PlanEvent, ReadEvent } from '../../cluster/index.ts';
 import { encodeLabels, Labels, SampleBuffer } from '../../model/index.ts';
 import { LimitedQueryControl } from '../../promql/index.ts';
 import type { Reader } from '../../storage/index.ts';
-import type { ClusterReadHandlers } from './read-protocol.ts';
+import type { ClusterReadHandlers, ReadCall } from './read-protocol.ts';
+import { FoundCounts } from './large-reads.ts';
 import { ReadIds } from './query-reads.ts';
 import { ClusterSession } from './read-session.ts';
 import { SampleFrameWriter } from './sample-frame.ts';
@@ -16,7 +17,9 @@ import { SampleFrameWriter } from './sample-frame.ts';
 /** Memory that each select of this node's share counts. */
 const ownBytes = 400 * mib;
 
-function sessionOver(events: (ReadEvent | Promise<ReadEvent>)[]) {
+/** `ownCount`: the series that this node, which owns half of all, estimates for each request. */
+function sessionOver(events: (ReadEvent | Promise<ReadEvent>)[], ownCount = 0) {
+  const asked: (boolean | 'estimate')[] = [];
   const [workerEnd, mainEnd] = createInlineChannel();
   const next = async (): Promise<ReadEvent[]> => {
     const event = await events.shift();
@@ -24,7 +27,8 @@ function sessionOver(events: (ReadEvent | Promise<ReadEvent>)[]) {
     return [event];
   };
   void new RpcPeer(mainEnd, {
-    open: next,
+    open: ({ request }: ReadCall) => (asked.push(request.kind === 'samples' && request.asksVouchers === true), next()),
+    ownership: () => ({ share: 0.5, isSharded: true, isAlone: false }),
     next,
     cancel: () => undefined,
     unpin: () => undefined,
@@ -39,6 +43,7 @@ function sessionOver(events: (ReadEvent | Promise<ReadEvent>)[]) {
       opened.count++;
       return {
         close: () => opened.count--,
+        countSeries: async (requests: unknown[]) => (asked.push('estimate'), requests.map(() => ownCount)),
         select: async (requests: unknown[], control: LimitedQueryControl) => {
           control.addBytes(ownBytes);
           return requests.map(() => ({ series: [] }));
@@ -48,7 +53,7 @@ function sessionOver(events: (ReadEvent | Promise<ReadEvent>)[]) {
   };
   const main = new RpcPeer<ClusterReadHandlers>(workerEnd);
   const options = { reader: reader as unknown as Reader, main, readIds: new ReadIds(), callId: 1 };
-  return { session: new ClusterSession(options), opened };
+  return { session: new ClusterSession({ ...options, foundCounts: new FoundCounts() }), opened, asked };
 }
 
 const selection = { fromMs: 0, toMs: 9, wanted: new Uint8Array() };
@@ -111,4 +116,22 @@ test('samples and labels of other nodes count in the memory of the query', async
   assert.equal(selected?.series.length, seriesCount);
   const tooLittle = new LimitedQueryControl({ bytesMax: frame.length + 300 * seriesCount });
   await assert.rejects(sessionOver(events).session.select([request], tooLittle), { code: 'QUERY_TOO_MUCH_MEMORY' });
+});
+
+test('only a large read of recent samples asks for vouchers, and one that has found few series is not estimated again', async () => {
+  const lastHour = { matchers: [], startMs: dayMs - hourMs, endMs: dayMs };
+  const table = [
+    [request, 1e6, [false, false]],
+    [lastHour, 100, ['estimate', false, false]],
+    [{ ...lastHour, startMs: -365 * dayMs }, 1, ['estimate', false, false]],
+    [lastHour, 150, ['estimate', true, false]],
+  ] as const;
+  for (const [each, ownCount, expected] of table) {
+    const { session, asked } = sessionOver([plan, end, plan, end], ownCount);
+    for (let count = 0; count < 2; count++) await session.select([each], new LimitedQueryControl());
+    assert.deepEqual(asked, expected);
+  }
+  const found = new FoundCounts();
+  found.note([lastHour, request], [{ series: Array.from({ length: 300 }) }, { series: [] }], dayMs);
+  assert.equal(found.wereFew([lastHour]), false);
 });

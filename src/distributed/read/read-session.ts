@@ -19,7 +19,7 @@ import {
 import { labelsBytesUsual, type ReadSession } from '../../storage/index.ts';
 import { AnswerUnion } from './answer-union.ts';
 import { knownSeries } from './known-series.ts';
-import { isLargeRead, recentFromMs } from './large-reads.ts';
+import { type FoundCounts, isLargeRead, recentOf } from './large-reads.ts';
 import { ListedSeries } from './listed-series.ts';
 import { PushDownReads } from './push-down-reads.ts';
 import { type BeginAttempt, type Gathering, QueryReads, type QueryReadsOptions } from './query-reads.ts';
@@ -32,6 +32,8 @@ type OwnTexts = (local: SegmentSession, control: QueryControl) => Promise<string
 
 export interface ClusterSessionOptions extends QueryReadsOptions {
   readonly kernels?: EngineKernels;
+  /** Shared by the queries of a thread. Without it, each read of recent samples is estimated. */
+  readonly foundCounts?: FoundCounts;
   /** If it is given, `select` reads only one copy of this partition. Such a query must be a plain selector. */
   readonly oneCopyOf?: number | undefined;
 }
@@ -120,18 +122,15 @@ export class ClusterSession implements Queryable {
     }
   }
 
-  async #asksVouchers(requests: readonly SelectRequest[], control: QueryControl): Promise<boolean> {
-    const { reader, oneCopyOf } = this.#options;
-    const fromMs = recentFromMs(reader.clock.nowMs());
-    const recent = requests
-      .filter(({ endMs }) => endMs >= fromMs)
-      .map(({ matchers, startMs, endMs }) => ({ matchers, startMs: Math.max(startMs, fromMs), endMs }));
-    if (oneCopyOf !== undefined || recent.length === 0) return false;
+  /** Undefined if no voucher could spare anything. */
+  async #isLarge(requests: readonly SelectRequest[], control: QueryControl): Promise<boolean | undefined> {
+    const { reader, oneCopyOf, foundCounts } = this.#options;
+    const recent = recentOf(requests, reader.clock.nowMs());
+    if (oneCopyOf !== undefined || recent.length === 0) return undefined;
+    if (foundCounts?.wereFew(recent)) return false;
     const ownership = await this.#ownership;
-    if (!ownership || ownership.isAlone) return false;
-    if (isLargeRead(recent, await this.#countSeries(recent, ownership, control))) return true;
-    this.#reads.decline('one_owner', { reason: 'few_samples' });
-    return false;
+    if (!ownership || ownership.isAlone) return undefined;
+    return isLargeRead(recent, await this.#countSeries(recent, ownership, control));
   }
 
   fragments<Sum extends FragmentSum>(
@@ -182,11 +181,12 @@ export class ClusterSession implements Queryable {
     const fromMs = Math.min(...requests.map(({ startMs }) => startMs));
     const toMs = Math.max(...requests.map(({ endMs }) => endMs));
     // Partitions are named if their copies differ, so no voucher would cover them.
-    const asksVouchers = !partitions && (await this.#asksVouchers(requests, control));
+    const isLarge = partitions ? undefined : await this.#isLarge(requests, control);
+    if (isLarge === false) this.#reads.decline('one_owner', { reason: 'few_samples' });
     const gathered = await this.#read(
       'samples',
       { fromMs, toMs, wanted },
-      { partitions, asksVouchers },
+      { partitions, asksVouchers: isLarge === true },
       control,
       (planned, attempt) => {
         const union = new AnswerUnion(requests.length);
@@ -216,7 +216,10 @@ export class ClusterSession implements Queryable {
         };
       },
     );
-    return gathered.finish();
+    const selections = gathered.finish();
+    const { foundCounts, reader } = this.#options;
+    if (isLarge !== undefined) foundCounts?.note(requests, selections, reader.clock.nowMs());
+    return selections;
   }
 
   #shown(session: ReadSession, own: readonly ReadSegment[]): SegmentSession {
