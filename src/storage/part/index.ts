@@ -24,7 +24,13 @@ export {
   readWholeMeta,
   writeMeta,
 } from './meta.ts';
-export { bytesByMetric, type MetricOfTenant, type PartMetrics, metricsOfPart } from './metric-bytes.ts';
+export {
+  bytesByMetric,
+  type MetricOfTenant,
+  type PartMetrics,
+  metricsOfPart,
+  sampleSharesWithin,
+} from './metric-bytes.ts';
 export {
   asMismatch,
   Attempts,

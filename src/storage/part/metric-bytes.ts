@@ -4,6 +4,7 @@ import type { Steps } from '../../base/index.ts';
 import { defaultTenant, Matcher, metricNameLabel, tenantLabel } from '../../model/index.ts';
 import type { Part } from './part.ts';
 import type { FrameSpan } from './tile-reader.ts';
+import type { TimeInterval } from './types.ts';
 
 export interface MetricOfTenant {
   readonly tenant: string;
@@ -76,6 +77,23 @@ export function* bytesByMetric(part: Part, { ofSeries }: PartMetrics, readBytesM
   const restBytes = bytes.values().reduce((rest, each) => rest - each, part.sizeBytes);
   divide(restBytes, seriesCountsIn(ofSeries), bytes);
   return bytes;
+}
+
+/** By the index of a metric, the share of its samples that lie in the range. Throws PART_CORRUPT. */
+export function* sampleSharesWithin(part: Part, { ofSeries }: PartMetrics, range: TimeInterval): Steps<Shares> {
+  const whole = { startMs: part.meta.startMs, endMs: part.meta.endMs };
+  // Both are by timeline, because the series of a target share one.
+  const [allCounts, withinCounts] = [new Uint32Array(ofSeries.length), new Uint32Array(ofSeries.length)];
+  const [all, within]: [Shares, Shares] = [new Map(), new Map()];
+  for (const [position, metric] of ofSeries.entries()) {
+    const id = part.timelineIdOf(position);
+    if (position % 4096 === 0 || allCounts[id] === 0) yield;
+    if (allCounts[id] === 0)
+      [allCounts[id], withinCounts[id]] = [part.countOf(position, whole), part.countOf(position, range)];
+    addTo(all, metric, allCounts[id] as number);
+    addTo(within, metric, withinCounts[id] as number);
+  }
+  return new Map(within.entries().map(([metric, count]) => [metric, count / (all.get(metric) as number)]));
 }
 
 /** What a compressor spends on the code of a byte value. */
