@@ -86,7 +86,7 @@ function notingUs(): number {
     ['pod', '=', 'pod-1'],
   ]);
   const startMs = performance.now();
-  for (let count = 0; count < 4000; count++) noter.listenerOf(defaultTenants, '')(matchers, 'samples');
+  for (let count = 0; count < 4000; count++) noter.listenerOf(defaultTenants, '')(matchers);
   return (performance.now() - startMs) / 4;
 }
 

@@ -40,6 +40,21 @@ export interface LimitsPage {
   readonly tenants: readonly SeriesStatus[];
   readonly largest: readonly MetricStatus[];
   readonly growing: readonly MetricStatus[];
+  /** Only for operators. */
+  readonly inForce?: LimitsInForce | undefined;
+}
+
+/** The content of a YAML file, in which every scalar is a text. */
+export type YamlValue = string | null | readonly YamlValue[] | { readonly [key: string]: YamlValue };
+
+export interface LimitsInForce {
+  /** `none`: no limits are set. `other-file`: the file is that of another member, or an earlier one of this node. */
+  readonly source: 'own-file' | 'other-file' | 'api' | 'none';
+  /** The file and its line, if they are known. For `none`, the file of this node. */
+  readonly place: string | undefined;
+  /** Whether the file of this node has the section `timbala`. */
+  readonly hasSection: boolean;
+  readonly limits: { readonly [key: string]: YamlValue };
 }
 
 export interface OptionStatus {
@@ -339,16 +354,26 @@ export interface UsageCosts {
 
 export interface MetricUsage extends UsageCosts {
   readonly metric: string;
+  /** The start of the day, in UTC, since which it is known to get samples. */
+  readonly arrivedMs: number | undefined;
   /** The start of the day, in UTC. Undefined if the record has no read. */
   readonly lastReadMs: number | undefined;
   /** The observed days in which nothing has named it. Undefined unless it counts as unread. */
   readonly unreadDaysCount: number | undefined;
+  /** Those of the page's `broadReads` that may need it. */
+  readonly broadReadIndexes: readonly number[];
 }
 
 export interface TenantUsage extends UsageCosts {
   readonly observedDaysCount: number;
+  /** When and why observation has lately begun again. */
+  readonly restart: { readonly dayMs: number; readonly reason: string } | undefined;
+  /** Active metrics for which the record has no room. They never count as unread. */
+  readonly untrackedCount: number;
   readonly unreadCount: number;
   readonly unreadBytesPerDay: number | undefined;
+  /** True if some broad reads were not kept. Those may need any metric. */
+  readonly areBroadReadsIncomplete: boolean;
 }
 
 /** A selector without a metric name, or one that matches most metrics. It marks nothing as read. */
@@ -358,6 +383,7 @@ export interface BroadRead {
   readonly selector: string;
   readonly user: string;
   readonly lastReadMs: number;
+  readonly isRepeated: boolean;
 }
 
 /** `data` of /api/v1/status/usage. */
@@ -367,6 +393,7 @@ export interface UsagePage {
   /** Why the record of reads is incomplete. Nothing counts as unread then. */
   readonly lack: string | undefined;
   readonly areTenantsOn: boolean;
+  readonly isScraping: boolean;
   readonly tenants: readonly TenantUsage[];
   readonly metrics: readonly MetricUsage[];
   readonly broadReads: readonly BroadRead[];

@@ -33,6 +33,7 @@ const allFormats = {
   usage: 1,
   selectors: 1,
   vouchers: 1,
+  news: 1,
 };
 
 test('a format is common when every member reads it, by its last list, else by the cluster state', () => {

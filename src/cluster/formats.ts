@@ -31,6 +31,7 @@ export type Formats = ReadonlyMap<string, number>;
  * `compressed`: reads that ask for compressed frames; `usage`: the record of which metrics were read.
  * `selectors`: digests of the series that match any of several selectors.
  * `vouchers`: the questions that let a large read ask one owner.
+ * `news`: new reads for the usage report, told at once.
  */
 const additions: readonly (readonly string[])[] = [
   [],
@@ -59,6 +60,7 @@ const additions: readonly (readonly string[])[] = [
   ['usage'],
   ['selectors'],
   ['vouchers'],
+  ['news'],
 ];
 
 /** Each edition reads version 1 of its own additions and of all earlier ones. */

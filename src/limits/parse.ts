@@ -90,6 +90,11 @@ export function parseLimits(yaml: string, place: string): Limits {
   return limitsIn(new ConfigFile(yaml, place, 'LIMITS_INVALID'), []);
 }
 
+/** The same text as it is written, for a client that adds to it. Throws LIMITS_INVALID. */
+export function limitsContent(yaml: string, place: string): unknown {
+  return new ConfigFile(yaml, place, 'LIMITS_INVALID').valueAt([]) ?? {};
+}
+
 /** The document for a section of a configuration file. Empty if it sets nothing. Throws the errors of the file. */
 export function limitsAt(file: ConfigFile, at: readonly string[]): string {
   limitsIn(file, at);

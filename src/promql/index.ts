@@ -38,7 +38,7 @@ export type {
 } from './queryable.ts';
 export type { MatrixSeries, QueryResult, QueryValue } from './result.ts';
 export { selectRolledUp } from './rollups/select-rolled-up.ts';
-export { type SeriesView, seriesView } from './series-view.ts';
+export { type ReadListener, type SeriesView, seriesView } from './series-view.ts';
 export { computeBatch } from './sharing/row-batch.ts';
 export { RowBoard } from './sharing/row-board.ts';
 export { offersCountMax, type RowHelpers } from './sharing/shared-rows.ts';

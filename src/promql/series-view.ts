@@ -31,6 +31,9 @@ import { selectRolledUp } from './rollups/select-rolled-up.ts';
 import { estimatePermitted, permittedSeries } from './tenants/permitted-series.ts';
 import { seriesOfTenants } from './tenants/tenant-series.ts';
 
+/** `lookup` is given if the reader wants no series, but the values of one `label`, or else the names of labels. */
+export type ReadListener = (matchers: readonly Matcher[], lookup?: { readonly label?: string }) => void;
+
 /** What decides how a reader sees the stored series. The node that receives a query decides it for all nodes. */
 export interface ViewScope {
   readonly replicaLabels: ReplicaLabels;
@@ -39,7 +42,7 @@ export interface ViewScope {
   /** Undefined: the reader is not restricted. */
   readonly permitted?: Permitted | undefined;
   /** Gets each selector that the reader asks with, whether it finds anything or not. `ofEachServer` and estimates are no such reads. */
-  readonly onRead?: ((matchers: readonly Matcher[], of: 'samples' | 'labels') => void) | undefined;
+  readonly onRead?: ReadListener | undefined;
 }
 
 /** The series of each server on their own: what is counted, placed and deleted. */
@@ -85,11 +88,14 @@ export function seriesView(
     ask &&
     new FragmentCoordinator({ ask, select, noteFallback, replicaLabels, tenants, permitted, censuses: known.censuses });
   const noted = <Request extends Pick<SelectRequest, 'matchers'>>(request: Request): Request => {
-    onRead?.(request.matchers, 'samples');
+    onRead?.(request.matchers);
     return request;
   };
-  const notedAll = <Request extends Pick<LabelRequest, 'selectors'>>(request: Request): Request => {
-    for (const matchers of request.selectors) onRead?.(matchers, 'labels');
+  const notedAll = <Request extends Pick<LabelRequest, 'selectors'>>(
+    request: Request,
+    lookup?: Parameters<ReadListener>[1],
+  ): Request => {
+    for (const matchers of request.selectors) onRead?.(matchers, lookup);
     return request;
   };
   const fragments: Queryable['fragments'] =
@@ -103,8 +109,8 @@ export function seriesView(
     ),
     expectStretches: () => stored.expectStretches?.(),
     series: (request, control) => united.series(notedAll(request), control),
-    labelNames: (request, control) => united.labelNames(notedAll(request), control),
-    labelValues: (name, request, control) => united.labelValues(name, notedAll(request), control),
+    labelNames: (request, control) => united.labelNames(notedAll(request, {}), control),
+    labelValues: (name, request, control) => united.labelValues(name, notedAll(request, { label: name }), control),
     exemplars: (request, control) =>
       findExemplars(
         { select: own.select.bind(own), series: own.series.bind(own), onLack },

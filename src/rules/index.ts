@@ -14,6 +14,7 @@ export {
 export { externalLabelHazards } from './external-labels.ts';
 export { type DocumentText, RuleManager } from './manager.ts';
 export type * from './ports.ts';
+export { selectorsReadBy } from './read-selectors.ts';
 export { groupReport, lastingFailures, listedAlerts, type ReportTerms } from './report.ts';
 export { notAVector } from './results.ts';
 export { RuleRoom } from './room.ts';

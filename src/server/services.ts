@@ -7,6 +7,7 @@ import type { Matcher } from '../model/index.ts';
 import {
   type BugTally,
   type Disk,
+  type DiskLock,
   type Network,
   type OpenObjectStore,
   type ProcessUsage,
@@ -111,6 +112,7 @@ export class NodeServices {
     ownPorts: NodePorts,
     facts: NodeFacts,
     documents: DocumentSet,
+    lock: DiskLock,
     progress: NodeProgress,
   ) {
     this.config = config;
@@ -194,6 +196,7 @@ export class NodeServices {
       members,
       ingester,
       compactor,
+      file: () => this.configuration.inForce,
       isConfirmed: () => this.configuration.confirmsLimits,
       member: config.cluster && (() => this.#member),
     });
@@ -267,10 +270,13 @@ export class NodeServices {
     this.#usage = new UsageService({
       ...ports,
       members,
+      lock,
       isMember: config.cluster !== undefined,
-      facts: async (tenants) => ({
-        activeCounts: await ingester.call('seriesByMetric', tenants),
+      activeCounts: (tenants) => ingester.call('seriesByMetric', tenants),
+      ruleSelectors: () => this.rules.selectors(),
+      facts: async () => ({
         areTenantsOn: tenantSwitch.isOn,
+        isScraping: config.isScraping,
         ownNames: (await this.reporter.collect()).map(({ name }) => name),
         ownedShare: config.cluster ? (this.joinedMember().reader?.ownedShare ?? 0) : 1,
       }),

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
+import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core';
 import { findChromium } from '../support/browser.ts';
 import { repositoryRoot } from '../support/servers.ts';
 
@@ -68,18 +68,18 @@ export class WatchedPage {
     }, text);
   }
 
-  async takeScreenshot(name: string): Promise<void> {
+  async takeScreenshot(name: string, of: Page | Locator = this.page): Promise<void> {
     mkdirSync(screenshotDirectory, { recursive: true });
-    await this.page.screenshot({ path: join(screenshotDirectory, `${name}.png`) });
+    await of.screenshot({ path: join(screenshotDirectory, `${name}.png`) });
   }
 
-  /** As it looks on a wide screen and on a phone, light and dark. */
-  async takeScreenshots(name: string): Promise<void> {
+  /** As it looks on a wide screen and on a phone, light and dark. `part` is shown whole, however long it is. */
+  async takeScreenshots(name: string, part?: Locator): Promise<void> {
     for (const width of [360, 1280]) {
       await this.page.setViewportSize({ width, height: 800 });
       for (const colorScheme of ['dark', 'light'] as const) {
         await this.page.emulateMedia({ colorScheme });
-        await this.takeScreenshot(`${name}-${colorScheme}-${width}`);
+        await this.takeScreenshot(`${name}-${colorScheme}-${width}`, part);
       }
       const drawnPx = await this.page.evaluate(() => document.documentElement.scrollWidth);
       assert.ok(drawnPx <= width, `${name} is ${drawnPx} px wide on a screen of ${width} px`);

@@ -7,10 +7,10 @@ import { KubernetesSite, rulesLayout } from '../../bench/load/kubernetes-site.ts
 import type { UsagePage } from '../../src/api/index.ts';
 import { dayMs, hourMs } from '../../src/base/index.ts';
 import { Matcher } from '../../src/model/index.ts';
-import { limitsText, relabelText } from '../../ui/pages/cardinality/drop-rules.ts';
+import { type DroppedMetric, limitsWithDrop, relabelText, yamlText } from '../../ui/pages/cardinality/drop-rules.ts';
 import { kubePrometheusGroups, kubePrometheusRules } from '../day/ordinary-load.ts';
-import { oneSample, postWrite, until, writeBody } from '../fixtures/server/node.ts';
-import { groupsAt, Scratch } from '../rules/support.ts';
+import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
+import { Scratch } from '../rules/support.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { type ServerOptions, startTimbala } from '../support/servers.ts';
 import { Client, webConfig } from '../tenants/support.ts';
@@ -18,6 +18,8 @@ import { sendUntilAccepted } from '../view/targets.ts';
 import { Calendar } from './calendar.ts';
 
 const scratch = new Scratch();
+const limitsText = (metrics: readonly DroppedMetric[], areTenantsOn: boolean): string =>
+  yamlText({ timbala: { limits: limitsWithDrop({}, metrics, areTenantsOn) } });
 
 async function start(t: TestContext, name: string, options: Omit<ServerOptions, 'directory'>): Promise<string> {
   const node = await startTimbala({ directory: join(scratch.directory, name), ...options });
@@ -37,8 +39,9 @@ test('names stay text, and the rule drops them for their tenant only', async (t)
     const { data } = (await (await client.fetch('/api/v1/label/__name__/values')).json()) as { data: string[] };
     assert.deepEqual(data.sort(), expected.toSorted());
   }
-  const [{ regex }] = (parse(relabelText(rows, true)) as { metric_relabel_configs: [{ regex: string }] })
-    .metric_relabel_configs;
+  const [{ regex }] = (
+    parse(relabelText('metric_relabel_configs', rows, true)) as { metric_relabel_configs: [{ regex: string }] }
+  ).metric_relabel_configs;
   assert.deepEqual(
     [...dropped, ...kept].filter((name) => new Matcher('__name__', '=~', regex).matches(name)),
     dropped,
@@ -64,17 +67,11 @@ test(
     await fill([url], calendar.nowMs - hourMs);
     await fetch(`${url}/internal/flush`, { method: 'POST' });
     const client = new Client(url);
-    while (calendar.day < 31) await calendar.next().then(() => client.get('status/usage'));
-    const lastDayMs = calendar.nowMs;
-    await fill([url], lastDayMs - hourMs);
-    // Older groups would take the jumps of the clock for outages, and pause.
-    scratch.write('rules.yml', { groups: groups.map((group) => ({ ...group, interval: '5s' })) });
+    do await client.get('status/usage').then(() => calendar.next());
+    while (calendar.day < 36);
+    await fill([url], calendar.nowMs - hourMs);
+    scratch.write('rules.yml', { groups: groups.map((group) => ({ ...group, interval: '100d' })) });
     await fetch(`${url}/-/reload`, { method: 'POST' });
-    const hasRun = async (): Promise<boolean> => {
-      const rules = (await groupsAt(url)).flatMap((group) => group.rules);
-      return rules.length > 0 && rules.every(({ lastEvaluation }) => Date.parse(lastEvaluation) > lastDayMs);
-    };
-    await until(hasRun, 'all groups have been evaluated');
     const { metrics } = await client.data<UsagePage>('status/usage', { unread_days: 30, limit: 1000 });
     t.diagnostic(`unread: ${metrics.map(({ metric }) => metric).join(' ')}`);
     assert.ok(metrics.some(({ metric }) => metric === 'go_goroutines'));

@@ -1,27 +1,36 @@
-// Ten weeks of random reads by several tenants on five real members, with kills, a replaced disk, a jumping clock and an older member.
-// The days pass faster than members save and merge their records, so a report, which merges too, precedes each fault.
+// 120 days of readers of two tenants on real members, with imports, kills, a replaced disk, jumping clocks, reverts, and members that come
+// and go. Every report is compared with what the readers have done.
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { UsagePage } from '../../src/api/index.ts';
-import { dayMs, present, SeededRandom } from '../../src/base/index.ts';
+import type { MetricUsage, UsagePage } from '../../src/api/index.ts';
+import { dayMs, present } from '../../src/base/index.ts';
 import { encodeReadRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { oneSample, until, writeBody, writeHeaders } from '../fixtures/server/node.ts';
-import { quickGroup, Scratch } from '../rules/support.ts';
-import { release } from '../support/last-release.ts';
+import { Scratch } from '../rules/support.ts';
+import { release, type ReleaseVersion } from '../support/last-release.ts';
 import { LocalNode } from '../support/local-cluster.ts';
 import { freePorts } from '../support/ports.ts';
+import { testRandom } from '../support/seeds.ts';
 import { type Answer, Client, textOf, webConfig } from '../tenants/support.ts';
 import { pick } from '../view/targets.ts';
 import { Calendar } from './calendar.ts';
 
 const scratch = new Scratch();
 const calendar = new Calendar(scratch.directory);
-const random = new SeededRandom(1);
+const random = testRandom();
 const tenantsOfReaders = { shop: ['shop'], search: ['search'], both: ['shop', 'search'] } as const;
-const metrics = Array.from({ length: 100 }, (_, index) => `m${index}_total`);
-const asked = metrics.slice(0, 90);
+type Reader = keyof typeof tenantsOfReaders;
+const numbered = (prefix: string, length: number): string[] =>
+  Array.from({ length }, (_, index) => `${prefix}${index}_total`);
+
+/** The days between two reads by name. */
+const periods = { daily: 1, weekly: 7, monthly: 31 };
+/** The same for reads of the whole job of this name. */
+const broadPeriods = { federated: 1, exported: 7 };
+const [asked, unneeded] = [numbered('asked', 60), numbered('unneeded', 10)];
+const needed = [...Object.keys(periods), 'errors'];
 
 const waysToRead: readonly ((client: Client, metric: string) => Promise<Answer>)[] = [
   (client, metric) => client.get('query', { query: `${metric}{pod="none"}` }),
@@ -46,131 +55,193 @@ const waysToRead: readonly ((client: Client, metric: string) => Promise<Answer>)
   },
 ];
 
-test('no metric that was named appears as unread', async (t) => {
-  const ports = await freePorts(5);
-  const prepare = (index: number, checkout?: string): Promise<LocalNode> =>
-    LocalNode.prepare({
+class Site {
+  readonly nodes = new Map<number, LocalNode>();
+  readonly #ports: readonly number[];
+  /** Each is one series of each tenant, so some members store nothing of it. */
+  readonly #arrivalDays = new Map(
+    [...needed, ...Object.keys(broadPeriods), ...asked, ...unneeded].map((name) => [name, 0]),
+  );
+  /** By tenant and metric. */
+  readonly namedDays = new Map<string, number>();
+
+  constructor(ports: readonly number[]) {
+    this.#ports = ports;
+  }
+
+  at(index: number): LocalNode {
+    return present(this.nodes.get(index), 'a member');
+  }
+
+  get running(): LocalNode[] {
+    return [...this.nodes.values()].filter(({ isRunning }) => isRunning);
+  }
+
+  /** Stops the member first, if it runs. */
+  async start(index: number, version?: ReleaseVersion): Promise<void> {
+    if (this.nodes.get(index)?.isRunning) await this.at(index).stop();
+    const node = await LocalNode.prepare({
       label: `${index}`,
       directory: join(scratch.directory, `${index}`),
-      gossipPort: present(ports[index], 'a port'),
-      peers: ports.map((port) => `127.0.0.1:${port}`),
-      checkout,
+      gossipPort: present(this.#ports[index], 'a port'),
+      peers: this.#ports.slice(0, 3).map((port) => `127.0.0.1:${port}`),
+      checkout: version && release(version),
       environment: calendar.environmentOf(`${index}`),
       extraArguments: [`--web-config-file=${scratch.write('web.yml', webConfig)}`, '--memory=1GiB'],
     });
-  const nodes: LocalNode[] = [];
-  t.after(() => Promise.all(nodes.map((node) => node.kill())));
-  for (const index of ports.keys()) nodes.push(await prepare(index));
-  const nodeAt = (index: number): LocalNode => present(nodes[index], 'a member');
-  const start = (node: LocalNode): Promise<void> => node.spawn().then(() => node.ready(300_000));
-  await Promise.all(nodes.map(start));
+    this.nodes.set(index, node);
+    await node.spawn().then(() => node.ready(300_000));
+  }
 
-  const namedDays = new Map<string, number>();
-  const report = async (index: number): Promise<UsagePage> => {
-    const page = await new Client(nodeAt(index).url, 'operator').data<UsagePage>('status/usage', { limit: 1000 });
-    for (const { tenant, metric, unreadDaysCount = 0 } of page.metrics) {
-      const daysCount = calendar.day - (namedDays.get(`${tenant} ${metric}`) ?? -1);
-      assert.ok(
-        unreadDaysCount <= daysCount,
-        `on day ${calendar.day}, ${metric} of ${tenant} was named ${daysCount} days ago`,
-      );
+  async change(index: number, path: string, form = {}): Promise<void> {
+    const client = new Client(this.at(index).url, 'operator');
+    await until(async () => (await client.post(`admin/cluster/${path}`, form)).status === 204, `${path} is taken`);
+  }
+
+  async write(names: readonly string[], timeMs = calendar.nowMs): Promise<void> {
+    const body = writeBody(names.map((name) => oneSample({ __name__: name, job: name }, timeMs, 1)));
+    for (const tenant of ['shop', 'search'] as const) {
+      const send = () =>
+        new Client(this.at(0).url, tenant).send('/api/v1/write', { method: 'POST', headers: writeHeaders, body });
+      await until(async () => (await send()).status === 204, 'a write is taken');
+    }
+  }
+
+  async import(name: string): Promise<void> {
+    for (const daysCount of [60, 40, 20]) await this.write([name], calendar.nowMs - daysCount * dayMs);
+    this.#arrivalDays.set(name, calendar.day);
+  }
+
+  async read(metric: string, reader: Reader, node?: LocalNode): Promise<void> {
+    const attempt = () =>
+      pick(random, waysToRead)(new Client((node ?? pick(random, this.running)).url, reader), metric);
+    await until(async () => (await attempt()).status === 200, `${metric} is read`);
+    for (const tenant of tenantsOfReaders[reader]) this.namedDays.set(`${tenant} ${metric}`, calendar.day);
+  }
+
+  async passDay(): Promise<void> {
+    await this.write([...this.#arrivalDays.keys()]);
+    for (const [metric, period] of Object.entries(periods))
+      if (calendar.day % period === 0) await this.read(metric, 'both');
+    await this.read(pick(random, asked), pick(random, ['shop', 'search', 'both'] as const));
+    const client = (): Client => new Client(pick(random, this.running).url, 'both');
+    for (const [job, period] of Object.entries(broadPeriods))
+      if (calendar.day % period === 0) await client().send(`/federate?${textOf({ 'match[]': `{job="${job}"}` })}`);
+    await client().get('label/__name__/values', { 'match[]': `{__name__=~".*ed${calendar.day % 10}.*"}` });
+  }
+
+  /** Fails unless it is true to what has happened. */
+  async report(index: number): Promise<UsagePage> {
+    const page = await new Client(this.at(index).url, 'operator').data<UsagePage>('status/usage', { limit: 1000 });
+    for (const row of page.metrics) {
+      const { tenant, metric, unreadDaysCount } = row;
+      if (unreadDaysCount === undefined) continue;
+      const sinceDay = Math.max(this.namedDays.get(`${tenant} ${metric}`) ?? 0, this.#arrivalDays.get(metric) ?? 0);
+      const what = `on day ${calendar.day}, ${metric} of ${tenant} is unread for ${unreadDaysCount} days`;
+      assert.ok(unreadDaysCount >= 35 && unreadDaysCount <= calendar.day - sinceDay && !page.lack, what);
+      assert.ok(!needed.includes(metric), what);
+      assert.ok(!(metric in broadPeriods) || warningsOf(row, page).includes(`{job="${metric}"}`), what);
     }
     return page;
-  };
-  const fullReport = async (index: number): Promise<UsagePage> => {
+  }
+
+  async fullReport(index: number): Promise<UsagePage> {
     let page: UsagePage | undefined;
-    await until(async () => (page = await report(index)).lack === undefined, 'all members respond');
+    await until(async () => (page = await this.report(index)).lack === undefined, 'all members respond');
     return present(page, 'a report');
-  };
-  const scrape = async (): Promise<void> => {
-    const series = [...metrics, 'errors'].flatMap((__name__) =>
-      ['a', 'b', 'c', 'd'].map((pod) => oneSample({ __name__, pod }, calendar.nowMs, 1)),
-    );
-    const request = { method: 'POST', headers: writeHeaders, body: writeBody(series) };
-    for (const tenant of ['shop', 'search'] as const)
-      await until(
-        async () => (await new Client(nodeAt(0).url, tenant).send('/api/v1/write', request)).status === 204,
-        'a write is taken',
-      );
-    for (const { url, isRunning } of nodes)
-      if (isRunning) await new Client(url, 'operator').send('/internal/flush', { method: 'POST' });
-  };
-  const hasRuleRun = async (): Promise<boolean> => {
-    const row = (await report(0)).metrics.find(({ tenant, metric }) => tenant === 'shop' && metric === 'errors');
-    return (row?.lastReadMs ?? 0) > calendar.nowMs - dayMs;
-  };
-  const kill = async (index: number): Promise<void> => {
-    await fullReport(0);
-    await nodeAt(index).kill();
-  };
-  const faults: Readonly<Record<number, () => unknown>> = {
-    8: () => calendar.setError('2', 400),
-    11: () => calendar.setError('2', 0),
-    22: () => kill(1),
-    24: () => start(nodeAt(1)),
-    43: () => calendar.setError('4', -100),
-    46: () => calendar.setError('4', 0),
-    52: () => kill(3).then(() => start(nodeAt(3))),
-    58: async () => {
-      await kill(4);
-      rmSync(join(nodeAt(4).directory, 'data'), { recursive: true });
-      await start(nodeAt(4));
+  }
+}
+
+const warningsOf = ({ broadReadIndexes }: MetricUsage, { broadReads }: UsagePage): unknown[] =>
+  broadReadIndexes.map((index) => broadReads[index]?.selector);
+const rowOf = ({ metrics }: UsagePage, name: string): MetricUsage | undefined =>
+  metrics.find(({ tenant, metric }) => tenant === 'shop' && metric === name);
+const isReadToday = (page: UsagePage, name: string): boolean =>
+  (rowOf(page, name)?.lastReadMs ?? 0) > calendar.nowMs - dayMs;
+
+/** By day. Those that make observation begin again come early, so that the later days have unread metrics. */
+function eventsOf(site: Site): Readonly<Record<number, () => unknown>> {
+  const restartReason = async (): Promise<string> => (await site.fullReport(0)).tenants[0]?.restart?.reason ?? '';
+  return {
+    0: () => site.start(3, '0.7.0'),
+    1: async () => {
+      await site.read('asked0_total', 'shop', site.at(3));
+      await new Client(site.at(0).url, 'shop').get('query', { query: '{job="for_earlier"}' });
+      const ofEarlier = new Client(site.at(3).url, 'operator');
+      await until(async () => isReadToday(await site.fullReport(0), 'asked0_total'), 'the read of 0.7.0 is known');
+      await until(async () => (await ofEarlier.get('status/usage')).text.includes('for_earlier'), '0.7.0 has the read');
+    },
+    6: () => site.start(3, '0.6.0'),
+    8: () => until(async () => /must be upgraded/.test((await site.report(0)).lack ?? ''), 'the older member is known'),
+    9: async () => assert.match(await site.start(3).then(restartReason), /earlier release/),
+    10: () => site.start(4),
+    11: async () => {
+      await site.read('asked1_total', 'shop', site.at(3));
+      await site.change(3, 'decommission');
+      const leaving = new Client(site.at(3).url, 'operator');
+      const hasLeft = async () => (await leaving.data<{ state: string }>('status/cluster')).state === 'left';
+      await until(hasLeft, 'the member has left');
+      await site.at(3).stop();
+      const page = await site.fullReport(0);
+      assert.ok(isReadToday(page, 'asked1_total'));
+      assert.match(await restartReason(), /earlier release/);
+    },
+    12: () => site.start(5),
+    14: () => calendar.setError('2', 400),
+    17: () => calendar.setError('2', 0),
+    20: () => site.at(5).kill(),
+    22: async () => {
+      await site.change(0, 'remove', { node: site.at(5).gossipAddress });
+      assert.match(await restartReason(), /member has gone/);
+    },
+    50: () => site.import('imported_early'),
+    60: () => site.at(1).kill(),
+    62: () => site.start(1),
+    70: () => calendar.setError('4', -100),
+    73: () => calendar.setError('4', 0),
+    80: () => site.start(0),
+    100: () => site.import('imported_late'),
+    115: async () => {
+      const client = new Client(site.at(1).url, 'shop');
+      for (let host = 0; host < 25; host++) await client.get('query', { query: `count({host="${host}"})` });
+    },
+    105: async () => {
+      await site.at(4).kill();
+      rmSync(join(site.at(4).directory, 'data'), { recursive: true });
+      await site.start(4);
     },
   };
+}
 
-  await scrape();
-  while (calendar.day < 70) {
-    await faults[calendar.day]?.();
-    await calendar.next();
-    if (calendar.day % 7 === 0) {
-      await scrape();
-      // An older group would take the jumps of the clock for outages, and pause.
-      const body = JSON.stringify(
-        quickGroup([{ alert: 'Fatal', expr: 'errors{level="fatal"} > 0' }], `day ${calendar.day}`),
-      );
-      const setRule = () => new Client(nodeAt(0).url, 'shop').send('/config/v1/rules/a', { method: 'POST', body });
-      await until(async () => (await setRule()).status === 202, 'a rule is set');
-      await until(hasRuleRun, 'the rule has been evaluated');
-      namedDays.set('shop errors', calendar.day);
-    }
-    for (let count = 0; count < 3; count++) {
-      const [reader, metric] = [pick(random, ['shop', 'search', 'both'] as const), pick(random, asked)];
-      const { url } = pick(
-        random,
-        nodes.filter(({ isRunning }) => isRunning),
-      );
-      const { status } = await pick(random, waysToRead)(new Client(url, reader), metric);
-      for (const tenant of status === 200 ? tenantsOfReaders[reader] : [])
-        namedDays.set(`${tenant} ${metric}`, calendar.day);
-    }
-    await new Client(nodeAt(0).url, 'both').get('query', { query: 'count({pod="a"})' });
-    const { lack, metrics: rows } = await report(0);
-    if (!nodeAt(1).isRunning) assert.ok(lack && rows.every(({ unreadDaysCount }) => unreadDaysCount === undefined));
+test('in 120 days, only metrics that nobody needs are unread without a warning', async (t) => {
+  const site = new Site(await freePorts(6));
+  t.after(() => Promise.all(site.running.map((node) => node.kill())));
+  await Promise.all([0, 1, 2, 3].map((index) => site.start(index)));
+  const body = JSON.stringify({
+    name: 'seldom',
+    interval: '1y',
+    rules: [{ alert: 'Fatal', expr: 'errors{level="fatal"} > 0' }],
+  });
+  for (const tenant of ['shop', 'search'] as const) {
+    const setRule = () => new Client(site.at(0).url, tenant).send('/config/v1/rules/a', { method: 'POST', body });
+    await until(async () => (await setRule()).status === 202, 'a rule is set');
   }
-  assert.ok(namedDays.size > 100, `only ${namedDays.size} metrics were named`);
-  for (const index of ports.keys()) {
-    const unread = (await fullReport(index)).metrics.filter(({ unreadDaysCount }) => unreadDaysCount !== undefined);
-    assert.ok(
-      unread.filter(({ metric }) => !asked.includes(metric)).length >= 18,
-      `member ${index} marks what nobody has named`,
-    );
-    assert.ok(unread.some(({ tenant, metric }) => namedDays.has(`${tenant} ${metric}`)));
+  const events = eventsOf(site);
+  for (; calendar.day < 120; await calendar.next()) {
+    await site.passDay();
+    await site.report(0);
+    await events[calendar.day]?.();
   }
-
-  const replace = async (checkout?: string): Promise<void> => {
-    await nodeAt(3).stop();
-    await start((nodes[3] = await prepare(3, checkout)));
-  };
-  await replace(release('0.6.0'));
-  assert.equal((await new Client(nodeAt(3).url, 'shop').get('query', { query: 'm99_total' })).status, 200);
-  namedDays.set('shop m99_total', calendar.day);
-  await until(
-    async () => /must be upgraded/.test((await new Client(nodeAt(0).url, 'operator').get('status/usage')).text),
-    'the older member is known',
-  );
-  assert.ok((await report(0)).metrics.some(({ activeCount }) => activeCount > 0));
-  await replace();
-  await calendar.next();
-  for (const index of [3, 0])
-    assert.ok((await fullReport(index)).tenants.every(({ unreadCount }) => unreadCount === 0));
+  await site.passDay();
+  for (const index of [0, 1, 2, 4]) {
+    const page = await site.fullReport(index);
+    for (const name of [...unneeded, ...Object.keys(broadPeriods), 'imported_early'])
+      assert.ok(rowOf(page, name)?.unreadDaysCount, `member ${index} marks ${name}`);
+    // On a busy machine, a report may run out of time for its lookups, and then warns of too much.
+    const isUnwarned = (again: UsagePage): boolean =>
+      unneeded.every((name) => rowOf(again, name)?.broadReadIndexes.length === 0);
+    await until(async () => isUnwarned(await site.report(index)), 'unneeded metrics have no warning');
+    assert.ok(page.metrics.some((row) => row.unreadDaysCount && site.namedDays.has(`${row.tenant} ${row.metric}`)));
+    assert.ok(page.tenants.every(({ areBroadReadsIncomplete }) => !areBroadReadsIncomplete));
+  }
 });

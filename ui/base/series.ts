@@ -34,6 +34,8 @@ const isSeriesData = (data: QueryData): data is SeriesData =>
   data.resultType === 'vector' || data.resultType === 'matrix';
 
 export const nameLabel = '__name__';
+/** The usage report does not count a selector that has a matcher for it. No series has the label. */
+export const previewLabel = '__ignore_usage__';
 
 /** Scalars and strings as one series without labels, so that every view has to know series only. */
 export function seriesOf(data: QueryData): readonly Series[] {

@@ -34,14 +34,13 @@ export function useFilters<State extends string>(stateName: string, states: read
   };
 }
 
-interface FilterBarProps<State extends string> {
+interface SearchFieldProps {
   readonly label: string;
   readonly placeholder: string;
-  readonly filters: Filters<State>;
-  countOf(state: State): number;
+  readonly filters: Pick<Filters<string>, 'search' | 'setSearch'>;
 }
 
-export function FilterBar<State extends string>({ label, placeholder, filters, countOf }: FilterBarProps<State>) {
+export function SearchField({ label, placeholder, filters }: SearchFieldProps) {
   const [typed, setTyped] = useState<string>();
   useEffect(() => {
     if (typed === undefined) return undefined;
@@ -52,14 +51,25 @@ export function FilterBar<State extends string>({ label, placeholder, filters, c
     return () => clearTimeout(timer);
   }, [typed]);
   return (
+    <input
+      type="search"
+      placeholder={placeholder}
+      aria-label={label}
+      value={typed ?? filters.search}
+      onInput={({ currentTarget }) => setTyped(currentTarget.value)}
+    />
+  );
+}
+
+interface FilterBarProps<State extends string> extends SearchFieldProps {
+  readonly filters: Filters<State>;
+  countOf(state: State): number;
+}
+
+export function FilterBar<State extends string>({ label, placeholder, filters, countOf }: FilterBarProps<State>) {
+  return (
     <div class="filters" role="search">
-      <input
-        type="search"
-        placeholder={placeholder}
-        aria-label={label}
-        value={typed ?? filters.search}
-        onInput={({ currentTarget }) => setTyped(currentTarget.value)}
-      />
+      <SearchField label={label} placeholder={placeholder} filters={filters} />
       {filters.states.map((state) => (
         <button
           key={state}

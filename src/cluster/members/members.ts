@@ -22,7 +22,18 @@ export interface Gathered<Reply> {
   readonly older: readonly NodeName[];
 }
 
+export interface Roster {
+  /** They begin after this node in the order of names. */
+  readonly others: readonly NodeName[];
+  /** Those of them that do not read a format. */
+  readonly older: readonly NodeName[];
+  /** Former members that went without handing anything over. */
+  readonly removed: readonly NodeName[];
+}
+
 type Context = SpreadContext & { readonly isAlive: Liveness };
+
+const namesOf = (members: readonly Member[]): NodeName[] => members.map(({ name }) => name);
 
 export class Members {
   readonly #answers: ((context: Context) => void)[] = [];
@@ -44,8 +55,8 @@ export class Members {
     );
   }
 
-  /** Asks nobody. `others` begin after this node in the order of names; `older` are those of them that do not read `format`. */
-  roster(format: string): Readonly<Record<'others' | 'older', readonly NodeName[]>> | undefined {
+  /** Asks nobody. */
+  roster(format: string): Roster | undefined {
     if (!this.#context) return undefined;
     const { state, toldFormats } = this.#context;
     const { later = [], earlier = [] } = Object.groupBy(state.otherMembers, ({ name }) =>
@@ -53,7 +64,8 @@ export class Members {
     );
     const others = [...later, ...earlier];
     const older = others.filter((member) => !formatsOf(member, state.name, toldFormats).has(format));
-    return { others: others.map(({ name }) => name), older: older.map(({ name }) => name) };
+    const removed = state.clusterState.entries.filter((entry) => entry.state === 'removed');
+    return { others: namesOf(others), older: namesOf(older), removed: namesOf(removed) };
   }
 
   /** Never rejects. The members are in the order of their names. */
@@ -76,7 +88,7 @@ export class Members {
     return {
       replies: all.flatMap(({ name, answer }) => (answer ? [[name, answer.body] as const] : [])),
       unheard: all.flatMap(({ name, answer }) => (answer ? [] : name)),
-      older: older.map(({ name }) => name),
+      older: namesOf(older),
     };
   }
 }

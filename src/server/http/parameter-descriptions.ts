@@ -65,15 +65,15 @@ export const parameterDescriptions: Readonly<Record<string, ParameterDescription
   search: parameter(
     'string',
     'job=node',
-    'words that the job, URL, labels or last error of an active target must contain',
+    'words that the job, URL, labels or last error of an active target must contain; for usage, the name of a metric',
   ),
   'search[]': repeated('http', 'what to search for; one of them has to match'),
   skip_head: parameter('boolean', 'false', 'leaves out what is only in memory'),
   sort: parameter('string', 'series', 'sort order: series, or else growth for cardinality and disk for usage'),
   unread_days: parameter(
     'integer',
-    '30',
-    'lists only metrics that nothing has read in so many observed days; at least 30',
+    '35',
+    'lists only metrics that nothing has read in so many observed days; at least 35',
   ),
   sort_by: parameter('string', 'alpha', 'order of the results: alpha or score'),
   sort_dir: parameter('string', 'asc', 'asc or dsc'),

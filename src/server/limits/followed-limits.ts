@@ -1,4 +1,5 @@
 // The document `limits` as the node applies it. Its parser is loaded only if there is such a document.
+import type { LimitsInForce } from '../../api/index.ts';
 import { errorMessage, reportIfBug } from '../../base/index.ts';
 import { type DocumentSet, limitsName } from '../../documents/index.ts';
 import type { Limits } from '../../limits/index.ts';
@@ -12,6 +13,7 @@ export class FollowedLimits {
   #text = '';
   #current: Limits | undefined;
   #currentText = '';
+  #content: LimitsInForce['limits'] = {};
 
   constructor(documents: DocumentSet, log: Log) {
     this.#documents = documents;
@@ -28,6 +30,11 @@ export class FollowedLimits {
   /** Undefined: there is no document. */
   get current(): Limits | undefined {
     return this.#current;
+  }
+
+  /** The same, as the document writes it. */
+  get content(): LimitsInForce['limits'] {
+    return this.#content;
   }
 
   /** False while a new document is being read, and if this version can't read it. */
@@ -47,10 +54,11 @@ export class FollowedLimits {
   }
 
   async #read(text: string): Promise<void> {
-    const { parseLimits } = await import('../../limits/index.ts');
+    const { limitsContent, parseLimits } = await import('../../limits/index.ts');
     if (text !== this.#text) return;
     try {
       this.#current = text === '' ? undefined : parseLimits(text, limitsName);
+      this.#content = text === '' ? {} : (limitsContent(text, limitsName) as LimitsInForce['limits']);
       this.#currentText = text;
     } catch (error) {
       reportIfBug(error);

@@ -1,7 +1,8 @@
 // Limits of series, drops and retention as a feature of the node. They follow the document `limits`, which a file or the API sets.
-import { overseenBy, type SettingsPage, statusHandler, tenantsOf } from '../../api/index.ts';
+import { type LimitsInForce, overseenBy, type SettingsPage, statusHandler, tenantsOf } from '../../api/index.ts';
 import { fallBackTo, type RpcPeer } from '../../base/index.ts';
 import type { Members } from '../../cluster/members/index.ts';
+import { limitsSection, placeIn } from '../../model/index.ts';
 import type { NodeConfig } from '../config.ts';
 import type { FeatureProblems, FileInForce, NodeFeature, NodeView } from '../feature.ts';
 import { type MetricFamily, single } from '../metrics/registry.ts';
@@ -15,6 +16,7 @@ export interface LimitsServiceOptions extends Omit<RetentionServiceOptions, 'lim
   readonly config: NodeConfig;
   readonly ingester: RpcPeer<IngesterHandlers>;
   readonly members: Members;
+  readonly file: () => FileInForce;
 }
 
 export class LimitsService implements NodeFeature<string | undefined> {
@@ -35,11 +37,27 @@ export class LimitsService implements NodeFeature<string | undefined> {
 
   routes(): NodeRoute[] {
     // An operator who is not bound can't choose, and must find a flood in any tenant.
-    const page = statusHandler(
-      async (request) => (await this.series.gather(request.isBound ? tenantsOf(request) : overseenBy(request))).page,
-    );
+    const page = statusHandler(async (request) => ({
+      ...(await this.series.gather(request.isBound ? tenantsOf(request) : overseenBy(request))).page,
+      inForce: request.isOperator ? await this.#inForce() : undefined,
+    }));
     const text = 'Active series, their limits, and the metrics that grow fastest';
     return [route('read', 'GET /api/v1/status/limits', text, page, { tenancy: 'own' })];
+  }
+
+  /** Undefined if this release can't read them. */
+  async #inForce(): Promise<LimitsInForce | undefined> {
+    await this.#limits.settled;
+    if (!this.#limits.isCurrent) return undefined;
+    const file = this.#options.file();
+    const places = {
+      'own-file': file.placeOf(limitsSection),
+      'other-file': file.otherLimitsFile && placeIn(file.otherLimitsFile, limitsSection),
+      api: undefined,
+      none: file.path,
+    };
+    const source = file.limitsSource;
+    return { source, place: places[source], hasSection: file.has(['timbala']), limits: this.#limits.content };
   }
 
   // The limits must be in force before the node listens, and until its last write.

@@ -370,7 +370,7 @@ export class QueryPool {
   }
 
   usageReport(order: ReportOrder): Promise<UsagePage> {
-    return this.#onOldest(order.tenants, ({ peer }) => peer.call('usageReport', order));
+    return this.#onOldest(order.tenants, ({ peer }, id) => peer.call('usageReport', { id, order }));
   }
 
   metricNames(tenants: Tenants): Promise<string[]> {

@@ -111,7 +111,7 @@ export type QueryHandlers = {
   readonly help: (call: HelpCall) => Promise<number>;
   /** Answers at least the first query; `slow` ends the list. Throws RULES_UNAVAILABLE, and READ_INCOMPLETE in a minority. */
   readonly evaluate: (call: TypedCall) => Promise<(TypedResult | 'slow')[]>;
-  readonly usageReport: (order: ReportOrder) => Promise<UsagePage>;
+  readonly usageReport: (call: { readonly id: number; readonly order: ReportOrder }) => Promise<UsagePage>;
   /** Of all times, and of the whole cluster. Throws READ_INCOMPLETE if some may be missing. */
   readonly metricNames: (call: Pick<QueryCall, 'id' | 'tenants'>) => Promise<string[]>;
 };

@@ -1,7 +1,7 @@
 // The messages between the main thread and the rules worker.
 import type { BackfillPart, PreviewedPart } from '../../api/index.ts';
 import type { DocumentChange } from '../../documents/index.ts';
-import type { Tenants } from '../../model/index.ts';
+import type { PlainSelector, Tenants } from '../../model/index.ts';
 import type { AlertQueue, DocumentText, Duty, RuleFileText } from '../../rules/index.ts';
 import type { AlertingSettings } from '../../rules/settings/index.ts';
 import type { ForwardIntake } from '../forward/index.ts';
@@ -50,6 +50,8 @@ export type RulesHandlers = {
   /** What is wrong on this node, as sentences. They name only the rules of these tenants. */
   readonly troubles: (tenants: Tenants) => string[];
   readonly delivery: (tenants: Tenants) => AlertDelivery;
+  /** What the rules of each tenant read. */
+  readonly selectors: () => Map<string, PlainSelector[]>;
   readonly backfill: (order: BackfillOrder) => Promise<BackfillPart | PreviewedPart>;
   /** Resolves when the series of the rules that were removed until now need nothing more. */
   readonly removalsEnded: () => Promise<void>;

@@ -23,6 +23,7 @@ import {
   RuleManager,
   RuleRoom,
   type RuleStorage,
+  selectorsReadBy,
 } from '../../rules/index.ts';
 import { parseGlobal, storedLabelsOf } from '../../rules/settings/index.ts';
 import type { RoleContext, ThreadPorts } from '../role.ts';
@@ -101,6 +102,12 @@ class RulesRole {
       ),
     ],
     delivery: (tenants) => this.#delivery(tenants),
+    selectors: () => {
+      const byTenant = Map.groupBy(this.#groups, ({ tenant }) => tenant);
+      return new Map(
+        byTenant.entries().map(([tenant, own]) => [tenant, selectorsReadBy(own.flatMap(({ rules }) => rules))]),
+      );
+    },
     backfill: (order) => answerBackfill(order, this.#backfillStorageOf(order.tenant)),
     removalsEnded: () => this.#manager.removalsEnded(),
     stop: () => {

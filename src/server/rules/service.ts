@@ -11,7 +11,7 @@ import type {
 import { fallBackTo, minuteMs, reportIfBug, type RpcPeer, secondMs, TimbalaError, utf8Text } from '../../base/index.ts';
 import { bytes, type Members, struct } from '../../cluster/members/index.ts';
 import { type DocumentChange, type DocumentSet, globalName, groupOfName } from '../../documents/index.ts';
-import { defaultTenant, type Tenants } from '../../model/index.ts';
+import { defaultTenant, type PlainSelector, type Tenants } from '../../model/index.ts';
 import type { Clock, Log, Workers } from '../../ports/index.ts';
 import type { DocumentText, RuleFileText } from '../../rules/index.ts';
 import type { AlertingSettings } from '../../rules/settings/index.ts';
@@ -220,6 +220,12 @@ export class RuleService implements NodeFeature<RuleSettings> {
         (node) => `no response from ${node}; its latest evaluations may be missing`,
       ),
     };
+  }
+
+  /** What the rules of each tenant read. Throws RULES_UNAVAILABLE. */
+  async selectors(): Promise<Map<string, PlainSelector[]>> {
+    await this.#demandStarted();
+    return this.#ask(new Map(), (peer) => peer.call('selectors', undefined));
   }
 
   metrics(): Promise<MetricFamily[]> {

@@ -1,4 +1,4 @@
-export { ReadNoter } from './noter.ts';
+export { ReadNoter, ruleReader } from './noter.ts';
 export type { NotedRead } from './record.ts';
 export { type ReportOrder, usageReport } from './report.ts';
 export { UsageService } from './service.ts';

@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import type { UsagePage } from '../../api/index.ts';
-import { dayMs, SeededRandom } from '../../base/index.ts';
-import { matchersOf, type PlainSelector, type Tenants } from '../../model/index.ts';
+import { dayMs, SeededRandom, TimbalaError } from '../../base/index.ts';
+import { Labels, matchersOf, type PlainSelector, type Tenants } from '../../model/index.ts';
+import type { LabelRequest } from '../../promql/index.ts';
 import type { ByMetric } from '../../storage/index.ts';
-import { ReadNoter } from './noter.ts';
+import { ReadNoter, ruleReader } from './noter.ts';
+import type { PlainRecord } from './plain-record.ts';
 import { type NotedRead, UsageRecord } from './record.ts';
-import { type ReportOrder, usageReport } from './report.ts';
+import { type ReportOrder, type ReportSources, usageReport } from './report.ts';
 
 const firstDay = 20_000;
 const times = <Item>(length: number, make: (index: number) => Item): Item[] =>
@@ -19,66 +21,95 @@ const matching = (pattern: string): PlainSelector => [['__name__', '=~', pattern
 const tableOf = (names: readonly string[], valueOf: (index: number) => number): ByMetric =>
   new Map(['default', 'shop'].map((tenant) => [tenant, new Map(names.map((name, index) => [name, valueOf(index)]))]));
 
+/** Each metric has one series, whose job is the first word of its name. */
+async function findMetrics(_tenant: string, { selectors }: LabelRequest): Promise<string[]> {
+  const labelsOf = (name: string): Labels => Labels.of({ __name__: name, job: name.split('_')[0] ?? '' });
+  return metrics.filter((name) => selectors.flat().every((matcher) => matcher.matchesLabels(labelsOf(name))));
+}
+
 class Site {
   readonly record = new UsageRecord();
   today = firstDay;
+  /** The metrics that get samples. */
+  names = metrics;
+  #noter: { readonly day: number; readonly noter: ReadNoter } | undefined;
 
-  read(selector: PlainSelector, tenants: Tenants = ['default'], of: 'samples' | 'labels' = 'samples'): void {
+  constructor() {
+    this.observe(1);
+  }
+
+  read(selector: PlainSelector, tenants: Tenants = ['default'], lookup?: { label?: string }, user = 'ada'): void {
     const tell = (read: NotedRead): void => this.record.note(read, this.today);
-    new ReadNoter(new SimClock(0), tell).listenerOf(tenants, 'ada')(matchersOf(selector), of);
+    if (this.#noter?.day !== this.today) this.#noter = { day: this.today, noter: new ReadNoter(new SimClock(0), tell) };
+    this.#noter.noter.listenerOf(tenants, user)(matchersOf(selector), lookup);
   }
 
   observe(daysCount: number): void {
-    for (let count = 0; count < daysCount; count++) this.record.observe(++this.today);
+    for (let count = 0; count < daysCount; count++) {
+      this.record.observe(++this.today);
+      this.record.see(
+        tableOf(this.names, () => 1),
+        this.today,
+      );
+    }
   }
 
-  report(order: Partial<ReportOrder> = {}, names = metrics, old = names): Promise<UsagePage> {
-    const stored = {
-      dailyBytes: async () => ({
-        window: { startMs: 0, endMs: dayMs },
-        bytes: tableOf(names, (index) => 100 * (index + 1)),
-      }),
-      metricsWithin: async () => tableOf(old, () => 1),
-    };
-    const usual = {
-      sort: 'disk',
-      unreadDaysCount: 0,
-      limit: 100,
+  report(order: Partial<ReportOrder> = {}, sources: Partial<ReportSources> = {}): Promise<UsagePage> {
+    const dailyBytes = async () => ({
+      window: { startMs: 0, endMs: dayMs },
+      bytes: tableOf(this.names, (index) => 100 * (index + 1)),
+    });
+    const view = { tenants: ['default'], sort: 'disk', unreadDaysCount: 0, search: '', limit: 100 } as const;
+    const facts = {
       lack: undefined,
       areTenantsOn: true,
+      isScraping: false,
       ownedShare: 1,
-    } as const;
-    const facts = {
-      activeCounts: tableOf(names, (index) => 100 - index),
       ownNames: ['process_open_fds'],
-      record: this.record.plain(),
     };
-    return usageReport({ ...usual, ...facts, tenants: ['default'], today: this.today, ...order }, stored, () => {});
+    const known = { activeCounts: tableOf(this.names, (index) => 100 - index), record: this.record.plain() };
+    return usageReport(
+      { ...view, ...facts, ...known, today: this.today, ...order },
+      { clock: new SimClock(0), check: () => {}, dailyBytes, findMetrics, ...sources },
+    );
   }
 
   /** The metrics that are not marked. */
-  async spared(order: Partial<ReportOrder> = {}, names = metrics, old = names): Promise<string[]> {
-    const { metrics: rows } = await this.report(order, names, old);
+  async spared(order: Partial<ReportOrder> = {}): Promise<string[]> {
+    const { metrics: rows } = await this.report(order);
     return rows.flatMap(({ metric, unreadDaysCount }) => (unreadDaysCount === undefined ? [metric] : [])).sort();
+  }
+
+  async warningsOf(
+    name: string,
+    order: Partial<ReportOrder> = {},
+    sources: Partial<ReportSources> = {},
+  ): Promise<string[]> {
+    const { metrics: rows, broadReads } = await this.report(order, sources);
+    const { broadReadIndexes } = rows.find(({ metric }) => metric === name) ?? assert.fail(`${name} is not listed`);
+    return broadReadIndexes.map((index) => broadReads[index]?.selector ?? '');
+  }
+
+  async isCut(): Promise<boolean | undefined> {
+    return (await this.report()).tenants[0]?.areBroadReadsIncomplete;
   }
 }
 
-test('a metric is unread after 30 observed days, however many others have passed', async () => {
+test('a metric is unread after 35 observed days, however many others have passed', async () => {
   const site = new Site();
   site.read(named('cpu'));
   site.today += 400;
-  site.observe(29);
+  site.observe(34);
   site.read([...named('errors'), ['level', '=', 'fatal']]);
   assert.equal((await site.spared()).length, metrics.length);
   site.observe(1);
   assert.deepEqual(await site.spared(), ['errors']);
   assert.equal((await site.spared({ lack: 'a member is away' })).length, metrics.length);
-  assert.deepEqual((await site.report({ unreadDaysCount: 31 })).metrics, []);
+  assert.deepEqual((await site.report({ unreadDaysCount: 36 })).metrics, []);
 });
 
-test('new, generated and own metrics are never unread', async () => {
+test('generated and own metrics are never unread', async () => {
   const site = new Site();
-  site.observe(40);
   const exempt = [
     'ALERTS',
     'process_open_fds',
@@ -87,18 +118,125 @@ test('new, generated and own metrics are never unread', async () => {
     'up',
     'x'.repeat(2000),
   ];
-  assert.deepEqual(await site.spared({}, ['cpu', 'young', ...exempt], ['cpu', ...exempt]), [...exempt, 'young']);
+  site.names = ['cpu', ...exempt];
+  site.observe(40);
+  assert.deepEqual(await site.spared(), exempt);
 });
 
-test('lists and patterns mark their metrics, but broad reads are only listed', async () => {
+test('the age counts from the arrival, and a metric that has paused for over two weeks arrives again', async () => {
+  const site = new Site();
+  site.names = ['weekly', 'trial'];
+  site.observe(1);
+  for (let day = 1; day <= 42; day++) {
+    site.names = day % 14 === 0 ? ['weekly'] : [];
+    site.observe(1);
+  }
+  const stale = site.record.plain();
+  site.names = ['weekly', 'trial', 'imported'];
+  site.observe(1);
+  site.record.merge({ ...stale, arrivals: [['default', [['trial', [firstDay, firstDay + 2]]]]] }, site.today);
+  site.observe(34);
+  assert.deepEqual(await site.spared(), ['imported', 'trial']);
+  site.observe(1);
+  assert.deepEqual(await site.spared(), []);
+});
+
+test('the report counts the metrics for which the record has no room', async () => {
+  const site = new Site();
+  site.names = [...times(9000, (index) => `${index}`.padEnd(1000, 'x')), 'late'];
+  site.observe(1);
+  const { tenants, metrics: rows } = await site.report({ limit: 10_000 });
+  const untracked = rows.filter(({ arrivedMs }) => arrivedMs === undefined);
+  assert.ok(untracked.length > 0 && untracked.length < 1000);
+  assert.equal(tenants[0]?.untrackedCount, untracked.length);
+});
+
+test('lists and patterns mark their metrics, and broad reads stand beside those that they may need', async () => {
   const site = new Site();
   site.observe(40);
-  for (const pattern of ['cpu|disk', 'go_1[89].*', 'go_.*', '.+']) site.read(matching(pattern));
-  site.read([['job', '=', 'node']]);
-  site.read([['job', '=', 'editor']], ['default'], 'labels');
+  for (const pattern of ['cpu|disk', 'go_1[89].*', 'go_.*']) site.read(matching(pattern));
+  site.read([...matching('.+'), ['job', '=', 'errors'], ['__tenant__', '=', 'default']]);
   assert.deepEqual(await site.spared(), ['cpu', 'disk', 'go_18', 'go_19']);
-  const shown = (await site.report()).broadReads.map(({ user, selector }) => `${user} ${selector}`).sort();
-  assert.deepEqual(shown, ['ada {__name__=~".+"}', 'ada {__name__=~"go_.*"}', 'ada {job="node"}']);
+  assert.deepEqual(await site.warningsOf('go_0'), ['{__name__=~"go_.*"}']);
+  assert.deepEqual(await site.warningsOf('errors'), ['{__name__=~".+", job="errors", __tenant__="default"}']);
+  assert.deepEqual(await site.warningsOf('cpu'), []);
+  site.observe(35);
+  assert.deepEqual((await site.report()).broadReads, []);
+  site.observe(10);
+  assert.equal((await site.warningsOf('errors', { unreadDaysCount: 46 })).length, 1);
+});
+
+test('a broad read whose metrics are unknown may need any', async () => {
+  const site = new Site();
+  site.read([['job', '=', 'cpu']]);
+  const failing = () => Promise.reject(new TimbalaError('READ_INCOMPLETE', 'two members are away'));
+  assert.deepEqual(await site.warningsOf('disk', {}, { findMetrics: failing }), ['{job="cpu"}']);
+  site.read(matching(`${'other_.*|'.repeat(8000)}x`));
+  assert.match((await site.warningsOf('disk')).join(), /^\{__name__=~"other_.{200,300}$/);
+});
+
+test('a long pattern marks its metrics, and restarts no observation', async () => {
+  const site = new Site();
+  site.observe(40);
+  site.read(matching(`${'other_.*|'.repeat(1000)}cp.`));
+  site.read(matching([...times(5000, (index) => `other_${index}`), 'disk'].join('|')));
+  assert.deepEqual(await site.spared(), ['cpu', 'disk']);
+});
+
+test('searches for names, previews and the lists of editors are no reads', async () => {
+  const site = new Site();
+  site.observe(40);
+  const preview = ['__ignore_usage__', '=', ''] as const;
+  for (let index = 0; index < 300; index++) site.read(matching(`.*${index}.*`), ['default'], { label: '__name__' });
+  site.read([...named('cpu'), preview]);
+  site.read([['job', '=', 'cpu']], ['default'], {});
+  site.read(matching('.+'), ['default'], { label: 'job' });
+  assert.deepEqual([await site.spared(), (await site.report()).broadReads], [[], []]);
+
+  site.read([...named('errors'), preview], ['default'], undefined, ruleReader);
+  site.read(named('disk'), ['default'], { label: 'pod' });
+  site.read([['job', '=~', 'cp.']], ['default'], { label: 'job' });
+  assert.deepEqual(
+    [await site.spared(), await site.warningsOf('cpu')],
+    [['disk', 'errors'], ['{job=~"cp.", job!=""}']],
+  );
+});
+
+test('repeated broad reads outlast single ones, and a cut list says so', async () => {
+  const site = new Site();
+  const lookAtHosts = (count: number, repeatsCount: number): void => {
+    for (let index = 0; index < count * repeatsCount; index++)
+      site.read([['host', '=', `${site.today} ${index % count}`]]);
+  };
+  site.read([['job', '=', 'disk']]);
+  site.observe(7);
+  for (const job of ['disk', 'cpu', 'cpu']) site.read([['job', '=', job]]);
+  lookAtHosts(150, 1);
+  assert.equal(await site.isCut(), false);
+  site.observe(1);
+  lookAtHosts(300, 1);
+  assert.deepEqual([await site.warningsOf('cpu'), await site.isCut()], [['{job="cpu"}'], true]);
+  lookAtHosts(300, 2);
+  assert.deepEqual(await site.warningsOf('disk'), ['{job="disk"}']);
+  site.observe(35);
+  lookAtHosts(199, 1);
+  assert.equal(await site.isCut(), false);
+});
+
+test('a full list of release 0.7.0 counts as cut', async () => {
+  const site = new Site();
+  for (let index = 0; index < 20; index++) site.read([['host', '=', `${index}`]]);
+  assert.equal(await site.isCut(), false);
+  site.record.merge(
+    JSON.parse(JSON.stringify(site.record.plain()).replace('"cutDay":0,', '')) as PlainRecord,
+    site.today,
+  );
+  assert.equal(await site.isCut(), true);
+});
+
+test('a search keeps the rows that have all its words, before the limit applies', async () => {
+  const { metrics: rows } = await new Site().report({ search: ' _0 GO', limit: 1 });
+  assert.equal(rows[0]?.metric, 'go_0');
 });
 
 test('a read counts for each tenant of its reader, and no tenant learns of the others', async () => {
@@ -116,12 +254,13 @@ test('a read counts for each tenant of its reader, and no tenant learns of the o
 
 test('a member scales up its share, and sums cover the rows that are not listed', async () => {
   const site = new Site();
-  const { metrics: rows, tenants } = await site.report({ ownedShare: 0.5, limit: 1 }, ['a', 'b', 'c']);
+  site.names = ['a', 'b', 'c'];
+  const { metrics: rows, tenants } = await site.report({ ownedShare: 0.5, limit: 1 });
   assert.deepEqual(
     [rows.map(({ metric, bytesPerDay }) => [metric, bytesPerDay]), tenants[0]?.bytesPerDay],
     [[['c', 600]], 1200],
   );
-  assert.equal((await site.report({ sort: 'series' })).metrics[0]?.metric, 'cpu');
+  assert.equal((await site.report({ sort: 'series' })).metrics[0]?.metric, 'a');
 });
 
 test('a clock that has gone back does not make a read look old', async () => {
@@ -141,7 +280,8 @@ test('a lost pattern restarts the observation of its tenant only', async () => {
     [(await site.spared()).length, (await site.spared({ tenants: ['shop'] })).length],
     [0, metrics.length],
   );
-  site.observe(30);
+  assert.match((await site.report({ tenants: ['shop'] })).tenants[0]?.restart?.reason ?? '', /patterns/);
+  site.observe(35);
   assert.deepEqual(await site.spared({ tenants: ['shop'] }), []);
 });
 
@@ -176,7 +316,7 @@ test('records merge to the same report in any order, and any number of times', a
     );
   }
   const merged = (order: readonly number[]): Promise<UsagePage> => {
-    const site = Object.assign(new Site(), { today: firstDay + 60 });
+    const site = Object.assign(new Site(), { today: firstDay + 61 });
     for (const index of order) site.record.merge((sites[index] as Site).record.plain(), site.today);
     return site.report();
   };
@@ -188,7 +328,7 @@ test('a worker tells of a name once a day', async () => {
   const [clock, told] = [new SimClock(0), [] as NotedRead[]];
   const noter = new ReadNoter(clock, (read) => told.push(read));
   for (let count = 0; count < 6; count++) {
-    noter.listenerOf(['default'], `user ${count}`)(matchersOf([...named('cpu'), ['pod', '=', `${count}`]]), 'samples');
+    noter.listenerOf(['default'], `user ${count}`)(matchersOf([...named('cpu'), ['pod', '=', `${count}`]]));
     await clock.advance(dayMs / 3);
   }
   assert.equal(told.length, 2);

@@ -1,30 +1,35 @@
 // The answer of /api/v1/status/usage. A query worker makes it, because it reads parts, and tries every pattern on every name.
-import type { BroadRead, MetricUsage, TenantUsage, UsagePage } from '../../api/index.ts';
-import { type Check, dayMs, weekMs } from '../../base/index.ts';
-import {
-  compareUtf8,
-  defaultTenant,
-  hasTenant,
-  matchersOf,
-  type PlainSelector,
-  type Tenants,
-} from '../../model/index.ts';
-import type { ByMetric, StoredMetrics } from '../../storage/index.ts';
-import { anyTenant, nameLengthMax, type PlainRecord, type SelectorRead } from './record.ts';
+import type { BroadRead, MetricUsage, TenantUsage, UsageCosts, UsagePage } from '../../api/index.ts';
+import { type Check, dayMs } from '../../base/index.ts';
+import { compareUtf8, defaultTenant, hasTenant, type Tenants } from '../../model/index.ts';
+import type { Clock } from '../../ports/index.ts';
+import type { ByMetric, DailyBytes } from '../../storage/index.ts';
+import { BroadNeeds, type FindMetrics } from './broad-needs.ts';
+import { countAfter, unreadDaysMin } from './days.ts';
+import { type KnownBroadRead, lastReadsOf } from './last-reads.ts';
+import { anyTenant, type LossCause, type PlainReads, type PlainRecord, type Stay } from './plain-record.ts';
+import { isRecordable } from './record.ts';
 
-export const unreadDaysMin = 30;
-/** Of a tenant with fewer metrics, even a narrow pattern may match most. */
-const broadMatchesMin = 10;
 /** Scrapes, rules and the nodes make them. */
 const generatedName = /^(?:up|ALERTS(?:_FOR_STATE)?|timbala_.*)$/;
 const scrapeReportName =
   /^scrape_(?:duration_seconds|timeout_seconds|samples_\w+|sample_limit|series_added|body_size_bytes)$/;
 
-export interface ReportOrder extends Pick<UsagePage, 'lack' | 'areTenantsOn'> {
+const lossTexts: Readonly<Record<LossCause, string>> = {
+  release: 'an earlier release has run',
+  member: 'a member has gone without handing over its reads',
+  copy: 'the data directory was copied',
+  patterns: 'queries had more patterns of metric names than the node keeps',
+  size: 'queries had more metric names than the node keeps',
+};
+
+export interface ReportOrder extends Pick<UsagePage, 'lack' | 'areTenantsOn' | 'isScraping'> {
   readonly tenants: Tenants;
   readonly sort: 'disk' | 'series';
   /** 0: all metrics are listed. */
   readonly unreadDaysCount: number;
+  /** Words that the name of a listed metric must contain, in any case. */
+  readonly search: string;
   readonly limit: number;
   readonly today: number;
   readonly record: PlainRecord;
@@ -35,114 +40,139 @@ export interface ReportOrder extends Pick<UsagePage, 'lack' | 'areTenantsOn'> {
   readonly ownedShare: number;
 }
 
-type ReadsByTenant = ReadonlyMap<string, PlainRecord['tenants'][number][1]>;
-
-/** What the record says of the metrics of one tenant. */
-interface LastReads {
-  readonly lostDay: number;
-  readonly dayOf: ReadonlyMap<string, number>;
-  readonly broad: readonly SelectorRead[];
+export interface ReportSources {
+  readonly clock: Clock;
+  readonly check: Check;
+  dailyBytes(): Promise<DailyBytes>;
+  readonly findMetrics: FindMetrics;
 }
 
-function lastReadsOf(tenant: string, metrics: readonly string[], all: ReadsByTenant, check: Check): LastReads {
-  const own = [tenant, anyTenant].flatMap((name) => all.get(name) ?? []);
-  const dayOf = new Map<string, number>();
-  const mark = (metric: string, day: number): void => void dayOf.set(metric, Math.max(day, dayOf.get(metric) ?? 0));
-  const broad = own.flatMap((reads) => reads.broad.map(([, read]) => read));
-  for (const { names, patterns } of own) {
-    for (const [name, day] of names) mark(name, day);
-    for (const [key, read] of patterns) {
-      const matchers = matchersOf(JSON.parse(key) as PlainSelector);
-      const matching = metrics.filter((metric) => (check(), matchers.every((matcher) => matcher.matches(metric))));
-      if (matching.length > Math.max(broadMatchesMin, metrics.length / 2)) broad.push(read);
-      else for (const metric of matching) mark(metric, read.day);
-    }
-  }
-  return { lostDay: Math.max(0, ...own.map(({ lostDay }) => lostDay)), dayOf, broad };
+type Row = Omit<MetricUsage, 'broadReadIndexes'>;
+
+interface TenantReport {
+  readonly sums: TenantUsage;
+  readonly rows: readonly Row[];
+  readonly broad: readonly KnownBroadRead[];
 }
 
-/** `days` are ascending. */
-function countAfter(days: readonly number[], day: number): number {
-  let [low, high] = [0, days.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((days[middle] as number) <= day) low = middle + 1;
-    else high = middle;
-  }
-  return days.length - low;
+/** What is known of one tenant. */
+interface TenantFacts {
+  readonly tenant: string;
+  readonly tables: readonly PlainReads[];
+  readonly stays: ReadonlyMap<string, Stay>;
+  /** Undefined if no day was measured. */
+  readonly bytes: ReadonlyMap<string, number> | undefined;
 }
 
-const sumOf = <Row>(rows: readonly Row[], valueOf: (row: Row) => number | undefined): number =>
-  rows.reduce((sum, row) => sum + (valueOf(row) ?? 0), 0);
+const sumOf = (rows: readonly Row[], key: 'activeCount' | 'bytesPerDay'): number =>
+  rows.reduce((sum, row) => sum + (row[key] ?? 0), 0);
 
-export async function usageReport(
-  order: ReportOrder,
-  stored: Pick<StoredMetrics, 'dailyBytes' | 'metricsWithin'>,
-  check: Check,
-): Promise<UsagePage> {
-  const { record, today, activeCounts, ownedShare, lack, areTenantsOn } = order;
-  const { window, bytes } =
-    ownedShare > 0 ? await stored.dailyBytes(check) : { window: undefined, bytes: new Map() as ByMetric };
-  const mayMark = lack === undefined && record.observedDays.length >= unreadDaysMin;
-  const endMs = (today - unreadDaysMin + 1) * dayMs - 1;
-  const old = mayMark ? await stored.metricsWithin({ startMs: endMs - weekMs, endMs }, check) : undefined;
-  const reads: ReadsByTenant = new Map(record.tenants);
-  const page = { tenants: [] as TenantUsage[], metrics: [] as MetricUsage[][], broadReads: [] as BroadRead[] };
-  const shownMs = (day: number): number => Math.min(day, today) * dayMs;
-  for (const tenant of new Set(
-    [...activeCounts.keys(), ...bytes.keys()].filter((name) => hasTenant(order.tenants, name)),
-  )) {
-    // The metrics that a node counts together have the empty name.
-    const names = [...new Set([activeCounts, bytes].flatMap((all) => [...(all.get(tenant)?.keys() ?? [])]))];
-    const { lostDay, dayOf, broad } = lastReadsOf(tenant, names, reads, check);
-    const isExempt = (metric: string): boolean =>
-      metric.length > nameLengthMax ||
-      generatedName.test(metric) ||
-      scrapeReportName.test(metric) ||
-      (tenant === defaultTenant && order.ownNames.includes(metric));
-    const rows = names.map((metric): MetricUsage => {
-      const day = dayOf.get(metric);
-      const daysCount = countAfter(record.observedDays, Math.max(lostDay, day ?? 0));
-      const isUnread =
-        daysCount >= unreadDaysMin && old?.get(tenant)?.has(metric) && metric !== '' && !isExempt(metric);
-      return {
-        tenant,
-        metric,
-        activeCount: activeCounts.get(tenant)?.get(metric) ?? 0,
-        bytesPerDay: window && Math.round((bytes.get(tenant)?.get(metric) ?? 0) / ownedShare),
-        lastReadMs: day === undefined ? undefined : shownMs(day),
-        unreadDaysCount: isUnread ? daysCount : undefined,
-      };
-    });
-    const unread = rows.filter(({ unreadDaysCount }) => unreadDaysCount !== undefined);
-    page.metrics.push(rows);
-    page.tenants.push({
+/** A day is later than today if the clock has gone back. */
+const shownMs = (day: number, { today }: ReportOrder): number => Math.min(day, today) * dayMs;
+
+function tenantReport({ tenant, tables, stays, bytes }: TenantFacts, order: ReportOrder, check: Check): TenantReport {
+  const activeCounts = order.activeCounts.get(tenant) ?? new Map<string, number>();
+  const names = [...new Set([...activeCounts.keys(), ...(bytes?.keys() ?? [])])];
+  const { lostDay, lostCause, cutDay, dayOf, broad } = lastReadsOf(tables, names, check);
+  const ageOf = (day: number): number => countAfter(order.record.observedDays, day);
+  const isExempt = (metric: string): boolean =>
+    generatedName.test(metric) ||
+    scrapeReportName.test(metric) ||
+    (tenant === defaultTenant && order.ownNames.includes(metric));
+  const rows = names.map((metric): Row => {
+    const [readDay, arrivalDay] = [dayOf.get(metric), stays.get(metric)?.[0]];
+    const daysCount = ageOf(Math.max(lostDay, readDay ?? 0, arrivalDay ?? Infinity));
+    const isUnread = order.lack === undefined && daysCount >= unreadDaysMin && !isExempt(metric);
+    return {
       tenant,
-      activeCount: sumOf(rows, ({ activeCount }) => activeCount),
-      bytesPerDay: window && sumOf(rows, ({ bytesPerDay }) => bytesPerDay),
-      observedDaysCount: countAfter(record.observedDays, lostDay),
-      unreadCount: unread.length,
-      unreadBytesPerDay: window && sumOf(unread, ({ bytesPerDay }) => bytesPerDay),
-    });
-    for (const { day, isShared, selector, user } of broad.toSorted((a, b) => b.day - a.day)) {
-      const shown = isShared && order.tenants !== 'all' ? { selector: '', user: '' } : { selector, user };
-      page.broadReads.push({ tenant, ...shown, lastReadMs: shownMs(day) });
-    }
-  }
-  const costOf = (row: TenantUsage | MetricUsage): number => (order.sort === 'disk' ? (row.bytesPerDay ?? 0) : 0);
-  const costliestFirst = (a: TenantUsage | MetricUsage, b: typeof a): number =>
+      metric,
+      activeCount: activeCounts.get(metric) ?? 0,
+      bytesPerDay: bytes && Math.round((bytes.get(metric) ?? 0) / order.ownedShare),
+      arrivedMs: arrivalDay && shownMs(arrivalDay, order),
+      lastReadMs: readDay && shownMs(readDay, order),
+      unreadDaysCount: isUnread ? daysCount : undefined,
+    };
+  });
+  const unread = rows.filter(({ unreadDaysCount }) => unreadDaysCount !== undefined);
+  // A request for a longer time without reads also gets the broad reads of that time.
+  const isRecent = (day: number): boolean => day > 0 && ageOf(day) < Math.max(unreadDaysMin, order.unreadDaysCount);
+  const reason = (lostCause && lossTexts[lostCause]) ?? 'some reads were not recorded';
+  // On an observed day, the service has offered all active metrics to the record.
+  const offered = order.record.observedDays.includes(order.today) ? [...activeCounts.keys()] : [];
+  const sums = {
+    tenant,
+    activeCount: sumOf(rows, 'activeCount'),
+    bytesPerDay: bytes && sumOf(rows, 'bytesPerDay'),
+    observedDaysCount: ageOf(lostDay),
+    restart: isRecent(lostDay) ? { dayMs: shownMs(lostDay, order), reason } : undefined,
+    untrackedCount: offered.filter((metric) => isRecordable(metric) && !stays.has(metric)).length,
+    unreadCount: unread.length,
+    unreadBytesPerDay: bytes && sumOf(unread, 'bytesPerDay'),
+    areBroadReadsIncomplete: isRecent(cutDay),
+  };
+  return { sums, rows, broad: broad.filter(({ day }) => isRecent(day)) };
+}
+
+export async function usageReport(order: ReportOrder, sources: ReportSources): Promise<UsagePage> {
+  const { record, lack, areTenantsOn, isScraping } = order;
+  const { window, bytes }: DailyBytes =
+    order.ownedShare > 0 ? await sources.dailyBytes() : { window: undefined, bytes: new Map() };
+  const [reads, arrivals] = [new Map(record.tenants), new Map(record.arrivals)];
+  const tenants = new Set(
+    [...order.activeCounts.keys(), ...bytes.keys()].filter((name) => hasTenant(order.tenants, name)),
+  );
+  const reports = Array.from(tenants, (tenant) => {
+    const tables = [tenant, anyTenant].flatMap((name) => reads.get(name) ?? []);
+    const own = window && (bytes.get(tenant) ?? new Map<string, number>());
+    return tenantReport({ tenant, tables, stays: new Map(arrivals.get(tenant)), bytes: own }, order, sources.check);
+  });
+  const costOf = ({ bytesPerDay = 0 }: UsageCosts): number => (order.sort === 'disk' ? bytesPerDay : 0);
+  const costliestFirst = (a: UsageCosts, b: UsageCosts): number =>
     costOf(b) - costOf(a) || b.activeCount - a.activeCount || (b.bytesPerDay ?? 0) - (a.bytesPerDay ?? 0);
-  const metrics = page.metrics
-    .flat()
+  const words = order.search.toLowerCase().split(/\s+/);
+  const rows = reports
+    .flatMap((report) => report.rows)
     .filter(({ metric, unreadDaysCount = 0 }) => metric !== '' && unreadDaysCount >= order.unreadDaysCount)
+    .filter(({ metric }) => words.every((word) => metric.toLowerCase().includes(word)))
     .sort((a, b) => costliestFirst(a, b) || compareUtf8(a.metric, b.metric))
     .slice(0, order.limit);
   return {
     window,
     lack,
     areTenantsOn,
-    tenants: page.tenants.sort(costliestFirst),
-    metrics,
-    broadReads: page.broadReads,
+    isScraping,
+    tenants: reports.map(({ sums }) => sums).sort(costliestFirst),
+    ...(await withBroadReads(rows, reports, order, sources)),
   };
+}
+
+async function withBroadReads(
+  rows: readonly Row[],
+  reports: readonly TenantReport[],
+  order: ReportOrder,
+  { clock, check, findMetrics }: ReportSources,
+): Promise<Pick<UsagePage, 'metrics' | 'broadReads'>> {
+  const metrics = rows.map((row) => ({ ...row, broadReadIndexes: [] as number[] }));
+  const byTenant = Map.groupBy(metrics, ({ tenant }) => tenant);
+  const needs = new BroadNeeds(clock, findMetrics);
+  const broadReads: BroadRead[] = [];
+  for (const { sums, broad } of reports) {
+    const { tenant } = sums;
+    const listed = byTenant.get(tenant) ?? [];
+    for (const read of broad) {
+      check();
+      const needed = listed.length > 0 ? await needs.of(tenant, read) : 'any';
+      for (const row of listed)
+        if (needed === 'any' || needed.has(row.metric)) row.broadReadIndexes.push(broadReads.length);
+      const { selector, user } = read.isShared && order.tenants !== 'all' ? { selector: '', user: '' } : read;
+      broadReads.push({
+        tenant,
+        selector,
+        user,
+        lastReadMs: shownMs(read.day, order),
+        isRepeated: Boolean(read.repeats),
+      });
+    }
+  }
+  return { metrics, broadReads };
 }

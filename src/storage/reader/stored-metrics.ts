@@ -1,5 +1,7 @@
-// What the parts of this node say of each metric: what it costs a day, and whether it existed at some time. Each result is kept until its
-// parts change. A damaged part is left out.
+// What each metric costs a day in the parts of this node. The result is kept until its parts change. A damaged part is left out.
+//
+// It is the cost of the newest whole day. If a merge has put that day into a longer part, each metric is charged the share of its bytes
+// that its samples of that day have.
 import { type Check, checked, dayMs, mib, type Steps, windowMs } from '../../base/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
 import {
@@ -8,6 +10,7 @@ import {
   type MetricOfTenant,
   metricsOfPart,
   type Part,
+  sampleSharesWithin,
   type TimeInterval,
 } from '../part/index.ts';
 import type { OpenStore } from './open-store.ts';
@@ -18,88 +21,64 @@ const readBytesMax = 256 * mib;
 export type ByMetric = Map<string, Map<string, number>>;
 
 export interface DailyBytes {
-  /** The window that was measured. Undefined: no window of a day or more has ended. */
+  /** The day that was measured. Undefined: no window of a day or more has ended. */
   readonly window: { readonly startMs: number; readonly endMs: number } | undefined;
   readonly bytes: ByMetric;
 }
 
-function addTo(all: ByMetric, { tenant, metric }: MetricOfTenant, amount: number): void {
-  const ofTenant = all.get(tenant) ?? new Map<string, number>();
-  all.set(tenant, ofTenant.set(metric, (ofTenant.get(metric) ?? 0) + amount));
+/** Adds the bytes that each metric has in `day`, times `scale`. It reads about `readShare` of the part at most. */
+function* addBytes(part: Part, day: TimeInterval, readShare: number, scale: number, into: ByMetric): Steps<void> {
+  const found = yield* metricsOfPart(part);
+  // The frames of a moved part would have to be downloaded.
+  const bytes = yield* bytesByMetric(part, found, part.meta.moved ? 0 : readShare * part.sizeBytes);
+  const shares = part.liesWithin(day) ? undefined : yield* sampleSharesWithin(part, found, day);
+  for (const [index, each] of bytes) {
+    const [{ tenant, metric }, share] = [found.metrics[index] as MetricOfTenant, shares?.get(index) ?? 1];
+    if (share === 0) continue;
+    const ofTenant = into.get(tenant) ?? new Map<string, number>();
+    into.set(tenant, ofTenant.set(metric, (ofTenant.get(metric) ?? 0) + each * share * scale));
+  }
 }
 
 export class StoredMetrics {
   readonly #store: OpenStore;
-  readonly #kept = new Map<'bytes' | 'series', { readonly key: string; readonly result: ByMetric }>();
+  #kept: { readonly key: string; readonly bytes: ByMetric } | undefined;
 
   constructor(store: OpenStore) {
     this.#store = store;
   }
 
-  /** Of the newest ended window of a day or more. */
-  dailyBytes(check: Check): Promise<DailyBytes> {
-    return this.#withParts(async (all) => {
-      const ended = all.filter(({ startMs, endMs }) => endMs - startMs >= dayMs && endMs <= this.#store.clock.nowMs());
-      const [newest] = ended.sort((a, b) => b.endMs - a.endMs || a.startMs - b.startMs);
-      if (!newest) return { window: undefined, bytes: new Map() };
-      const { startMs, endMs } = newest;
-      const parts = all.filter((entry) => entry.startMs >= startMs && entry.endMs <= endMs);
-      // A node may have begun to get samples in the middle of the window.
-      const filledMs =
-        Math.max(...parts.map(({ maxTimeMs }) => maxTimeMs)) - Math.min(...parts.map(({ minTimeMs }) => minTimeMs));
-      const daysCount = (Math.ceil((filledMs + 1) / windowMs) * windowMs) / dayMs;
-      const readShare = readBytesMax / parts.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-      const bytes = await this.#gathered('bytes', '', parts, check, function* (part, into) {
-        const found = yield* metricsOfPart(part);
-        // The frames of a moved part would have to be downloaded.
-        const shares = yield* bytesByMetric(part, found, part.meta.moved ? 0 : readShare * part.sizeBytes);
-        for (const [index, each] of shares) addTo(into, found.metrics[index] as MetricOfTenant, each / daysCount);
-      });
-      return { window: { startMs, endMs }, bytes };
-    });
-  }
-
-  /** The metrics that have a sample in the range. */
-  metricsWithin(range: TimeInterval, check: Check): Promise<ByMetric> {
-    return this.#withParts((all) => {
-      const parts = all.filter(({ minTimeMs, maxTimeMs }) => minTimeMs <= range.endMs && maxTimeMs >= range.startMs);
-      return this.#gathered('series', JSON.stringify(range), parts, check, function* (part, into) {
-        const { metrics, ofSeries } = yield* metricsOfPart(part);
-        const isFound = new Uint8Array(metrics.length);
-        for (let position = 0; position < ofSeries.length; position++) {
-          const index = ofSeries[position] as number;
-          if (position % 4096 === 0) yield;
-          if (isFound[index] || !part.holds(position, range)) continue;
-          isFound[index] = 1;
-          addTo(into, metrics[index] as MetricOfTenant, 1);
-        }
-      });
-    });
-  }
-
-  async #withParts<Result>(use: (parts: readonly PartEntry[]) => Promise<Result>): Promise<Result> {
+  async dailyBytes(check: Check): Promise<DailyBytes> {
     const catalog = await this.#store.enterCatalog(0);
-    return use(catalog.parts).finally(() => this.#store.leaveCatalog(catalog));
+    return this.#measure(catalog.parts, check).finally(() => this.#store.leaveCatalog(catalog));
   }
 
-  async #gathered(
-    kind: 'bytes' | 'series',
-    asked: string,
-    parts: readonly PartEntry[],
-    check: Check,
-    gather: (part: Part, into: ByMetric) => Steps<void>,
-  ): Promise<ByMetric> {
-    const [key, kept] = [`${asked} ${parts.map(({ id }) => id).join()}`, this.#kept.get(kind)];
-    if (kept?.key === key) return kept.result;
-    const result: ByMetric = new Map();
+  async #measure(all: readonly PartEntry[], check: Check): Promise<DailyBytes> {
+    const ended = all.filter(({ startMs, endMs }) => endMs - startMs >= dayMs && endMs <= this.#store.clock.nowMs());
+    if (ended.length === 0) return { window: undefined, bytes: new Map() };
+    const startMs = Math.floor(Math.max(...ended.map(({ maxTimeMs }) => maxTimeMs)) / dayMs) * dayMs;
+    const [window, day] = [
+      { startMs, endMs: startMs + dayMs },
+      { startMs, endMs: startMs + dayMs - 1 },
+    ];
+    const parts = all.filter(({ minTimeMs, maxTimeMs }) => minTimeMs <= day.endMs && maxTimeMs >= startMs);
+    const key = `${startMs} ${parts.map(({ id }) => id).join()}`;
+    if (this.#kept?.key === key) return { window, bytes: this.#kept.bytes };
+    // A node may have begun or ceased to get samples in the middle of the day.
+    const firstMs = Math.max(startMs, Math.min(...parts.map(({ minTimeMs }) => minTimeMs)));
+    const lastMs = Math.min(day.endMs, Math.max(...parts.map(({ maxTimeMs }) => maxTimeMs)));
+    const scale = dayMs / (Math.ceil((lastMs - firstMs + 1) / windowMs) * windowMs);
+    const readShare = readBytesMax / parts.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    const bytes: ByMetric = new Map();
     for (const entry of parts) {
       try {
-        for (const _ of checked(gather(this.#store.part(entry), result), check)) await this.#store.breathe();
+        const steps = addBytes(this.#store.part(entry), day, readShare, scale, bytes);
+        for (const _ of checked(steps, check)) await this.#store.breathe();
       } catch (error) {
         if (!isPartDamage(error)) throw error;
       }
     }
-    this.#kept.set(kind, { key, result });
-    return result;
+    this.#kept = { key, bytes };
+    return { window, bytes };
   }
 }

@@ -10,3 +10,8 @@ test('an address gives back what it was made of, whatever labels are called', ()
   for (const state of states) assert.deepEqual(readAddress(writeAddress(state)), state);
   assert.equal(writeAddress(states[0] as CardinalityState), '');
 });
+
+test('another view of the stored series keeps that of the usage report', () => {
+  const state = readAddress('sort=growth');
+  assert.equal(writeAddress(state, '?range=1d&usage=unread&search=100%25'), 'usage=unread&search=100%25&sort=growth');
+});

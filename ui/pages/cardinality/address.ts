@@ -12,6 +12,7 @@ export interface CardinalityState {
 }
 
 const prefix = 'label.';
+const ofUsage = ['usage', 'unread_days', 'search'];
 const rangeDefaultS = 3_600;
 
 export function readAddress(search: string): CardinalityState {
@@ -25,9 +26,9 @@ export function readAddress(search: string): CardinalityState {
   };
 }
 
-/** The part of the address behind `?`. */
-export function writeAddress({ filters, label, rangeS, sort }: CardinalityState): string {
-  const parameters = new URLSearchParams();
+/** The part of the address behind `?`. It keeps the view of the usage report that `earlier` has. */
+export function writeAddress({ filters, label, rangeS, sort }: CardinalityState, earlier = ''): string {
+  const parameters = new URLSearchParams([...new URLSearchParams(earlier)].filter(([name]) => ofUsage.includes(name)));
   for (const [name, value] of Object.entries(filters)) parameters.set(prefix + name, value);
   if (label !== '') parameters.set('values_of', label);
   if (rangeS !== rangeDefaultS) parameters.set('range', formatDuration(rangeS));

@@ -22,7 +22,7 @@ export default function CardinalityPage() {
   const [, navigate] = useLocation();
   const state = readAddress(useSearch());
   const change = (changed: Partial<CardinalityState>): void => {
-    const address = writeAddress({ ...state, ...changed });
+    const address = writeAddress({ ...state, ...changed }, location.search);
     navigate(`/cardinality${address && `?${address}`}`);
   };
   const [isDeleting, setIsDeleting] = useState(false);

@@ -4,7 +4,7 @@ import { Link, useLocation } from 'wouter-preact';
 import { useLoaded } from '../../base/loaded.ts';
 import { metadataOf } from '../../base/metric-names.ts';
 import { ask, nodeNowMs } from '../../base/node-api.ts';
-import { type Labels, nameLabel, selectorOf, visible, withoutLabels } from '../../base/series.ts';
+import { type Labels, nameLabel, previewLabel, selectorOf, visible, withoutLabels } from '../../base/series.ts';
 import { formatDuration } from '../../base/time.ts';
 import { Annotations, FailureNotice } from '../../parts/notice.tsx';
 import { QueryGraph } from '../../parts/results/query-graph.tsx';
@@ -24,7 +24,9 @@ export function MetricPage({ name }: { readonly name: string }) {
   const [filters, setFilters] = useState<Labels>({});
   const [splitBy, setSplitBy] = useState('');
   const { value: metadata } = useLoaded(`metadata ${name}`, () => metadataOf(name));
-  const selector = selectorOf({ [nameLabel]: name, ...filters });
+  // Somebody who looks at a metric before dropping it must not make it count as read.
+  const previewFilters = { ...filters, [previewLabel]: '' };
+  const selector = selectorOf({ [nameLabel]: name, ...previewFilters });
   const { value, error } = useLoaded(`${selector} ${rangeS}`, async (signal) => {
     const end = nodeNowMs() / 1000;
     const parameters = { 'match[]': selector, start: end - rangeS, end, limit: seriesMax };
@@ -40,7 +42,9 @@ export function MetricPage({ name }: { readonly name: string }) {
     setFilters(
       filters[label] === labelValue ? withoutLabels(filters, { [label]: '' }) : { ...filters, [label]: labelValue },
     );
-  const suited = value && suitedQueries({ name, metadata, seriesCount: value.seriesCount, filters, splitBy });
+  const facts = { name, metadata, seriesCount: value?.seriesCount ?? 0, splitBy };
+  const suited = suitedQueries({ ...facts, filters });
+  const preview = suitedQueries({ ...facts, filters: previewFilters });
   return (
     <>
       <p>
@@ -56,7 +60,7 @@ export function MetricPage({ name }: { readonly name: string }) {
       </p>
       {error && <FailureNotice failure={error} />}
       {value && !value.isCut && <Annotations warnings={value.warnings} infos={[]} />}
-      {suited && value.seriesCount > 0 && (
+      {value && value.seriesCount > 0 && (
         <>
           <GraphHead
             suited={suited}
@@ -66,7 +70,13 @@ export function MetricPage({ name }: { readonly name: string }) {
             splitBy={splitBy}
             onSplit={setSplitBy}
           />
-          <QueryGraph expressions={suited.expressions} rangeS={rangeS} unit={suited.unit} refreshMs={refreshMs} />
+          <QueryGraph
+            expressions={preview.expressions}
+            names={suited.expressions}
+            rangeS={rangeS}
+            unit={suited.unit}
+            refreshMs={refreshMs}
+          />
         </>
       )}
       {value?.seriesCount === 0 && (

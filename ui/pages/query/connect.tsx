@@ -3,6 +3,7 @@ import { useState } from 'preact/hooks';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask, nodeUrl } from '../../base/node-api.ts';
 import { isUnrestricted, user } from '../../base/user.ts';
+import { previewLabel } from '../../base/series.ts';
 import { TextToCopy } from '../../parts/text-to-copy.tsx';
 
 /** Of the node's own metrics. */
@@ -17,7 +18,8 @@ async function hasOnlyOwn(signal: AbortSignal): Promise<boolean> {
   // The values of a label are cheap to list, and most series have this one.
   const jobs = await ask<string[]>('label/job/values', { limit: 2 }, signal);
   if (jobs.warnings.length > 0 || jobs.data.some((job) => job !== ownJob)) return false;
-  const jobless = await ask<unknown[]>('series', { 'match[]': '{__name__=~".+", job=""}', limit: 1 }, signal);
+  const selector = `{__name__=~".+", job="", ${previewLabel}=""}`;
+  const jobless = await ask<unknown[]>('series', { 'match[]': selector, limit: 1 }, signal);
   return jobless.warnings.length === 0 && jobless.data.length === 0;
 }
 

@@ -1,4 +1,5 @@
 // The disk of one node: what takes space, how long there is room, what is being written, and which retention and deletes are in force.
+import { Link } from 'wouter-preact';
 import { zone } from '../../base/settings.ts';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask } from '../../base/node-api.ts';
@@ -121,6 +122,9 @@ function Room({ status: { disk, parts, head, forecast, nowMs } }: { readonly sta
         ))}
       </ul>
       <p class="quiet-text">{basisText(forecast)}</p>
+      <p>
+        <Link href="/cardinality?usage=disk">See which metrics fill the disk, and which of them nobody reads</Link>
+      </p>
     </section>
   );
 }

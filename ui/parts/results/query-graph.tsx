@@ -19,6 +19,8 @@ const linesMax = 500;
 const Exemplars = loadedComponent(async () => ({ default: (await import('../../loaded-later.ts')).Exemplars }));
 
 export interface QueryGraphProps extends RangeAsked {
+  /** What to call the expressions, if not by their text. */
+  readonly names?: readonly string[];
   readonly unit?: Unit;
   readonly isStacked?: boolean;
   readonly showsExemplars?: boolean;
@@ -50,6 +52,7 @@ export function QueryGraph(props: QueryGraphProps) {
       {(run) => (
         <Lines
           run={run}
+          names={props.names}
           unit={unit}
           isStacked={isStacked}
           showsExemplars={showsExemplars}
@@ -63,6 +66,7 @@ export function QueryGraph(props: QueryGraphProps) {
 
 interface LinesProps {
   readonly run: Run<TimeWindow>;
+  readonly names: readonly string[] | undefined;
   readonly unit: Unit;
   readonly isStacked: boolean;
   readonly showsExemplars: boolean;
@@ -73,11 +77,11 @@ interface LinesProps {
 /** With fewer, the axis of time would show fractions of a second. */
 const stepsShownMin = 15;
 
-function Lines({ run, unit, isStacked, showsExemplars, startsWithData, onZoom }: LinesProps) {
+function Lines({ run, names, unit, isStacked, showsExemplars, startsWithData, onZoom }: LinesProps) {
   const [hidden, setHidden] = useState<ReadonlySet<string>>(new Set());
   const [exemplarLayer, setExemplarLayer] = useState<ExemplarLayer>();
   const { timesS, lines } = useMemo(() => {
-    const all = { timesS: timesOf(run.frame), lines: linesOf(run) };
+    const all = { timesS: timesOf(run.frame), lines: linesOf(run, names) };
     if (!startsWithData) return all;
     const first = all.timesS.findIndex((_, index) => all.lines.some(({ values }) => typeof values[index] === 'number'));
     const from = Math.max(0, Math.min(first, all.timesS.length - stepsShownMin));
@@ -86,7 +90,7 @@ function Lines({ run, unit, isStacked, showsExemplars, startsWithData, onZoom }:
       lines: all.lines.map((line) => ({ ...line, values: line.values.slice(from) })),
     };
   }, [run, startsWithData]);
-  const label = `Graph of ${run.outcomes.map(({ expression }) => expression).join(' and ')}`;
+  const label = `Graph of ${(names ?? run.outcomes.map(({ expression }) => expression)).join(' and ')}`;
   const hasHistograms = run.outcomes.some(({ series }) => series.some(({ histograms }) => histograms));
   return (
     <>
@@ -111,13 +115,13 @@ function Lines({ run, unit, isStacked, showsExemplars, startsWithData, onZoom }:
   );
 }
 
-function linesOf({ frame, outcomes }: Run<TimeWindow>): GraphLine[] {
+function linesOf({ frame, outcomes }: Run<TimeWindow>, names: LinesProps['names']): GraphLine[] {
   const stepsCount = timesOf(frame).length;
-  return outcomes.flatMap(({ expression, badge, series }) =>
+  return outcomes.flatMap(({ expression, badge, series }, index) =>
     series.map((each) => ({
       key: `${badge ?? ''} ${selectorOf(each.metric)}`,
       labels: each.metric,
-      name: expression,
+      name: names?.[index] ?? expression,
       badge,
       values: valuesOf(each, frame, stepsCount),
     })),
