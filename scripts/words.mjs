@@ -68,6 +68,7 @@ const checkedModules = [
   'promql',
   'relabel',
   'rules',
+  'scheduler',
   'scrape',
   'server',
   'storage',

@@ -5,13 +5,14 @@ import type { HttpHandler } from '../ports/index.ts';
 import { ApiError } from './errors.ts';
 import { readChangeParameters } from './parameters.ts';
 import { type QuerySender, type QuerySubject, type QueryTimes, summarizeSender } from './query-summary.ts';
+import type { WaitReason, WaitTimes } from './query-waits.ts';
 import { overseenBy } from './tenants.ts';
 
 const activePath = '/api/v1/status/active_queries';
 
 export interface ActiveQuery {
   readonly id: string;
-  /** `waiting`: for a place, or for a busy worker. `ending`: the query was cancelled and will stop soon. */
+  /** `ending`: the query was cancelled and will stop soon. */
   readonly state: 'waiting' | 'running' | 'ending';
   readonly endpoint: QuerySubject['endpoint'];
   readonly params: QuerySubject['params'] & QueryTimes;
@@ -20,6 +21,9 @@ export interface ActiveQuery {
   readonly startTime: string;
   /** In seconds. */
   readonly execQueueTime: number;
+  /** Only while it waits. */
+  readonly waitingFor?: WaitReason;
+  readonly waitTime: WaitTimes;
   readonly evalTotalTime: number;
   readonly samplesRead: number;
   readonly httpRequest: QuerySender;

@@ -22,6 +22,7 @@ import { ApiError, invalidParameter } from './errors.ts';
 import { labelsJson } from './chunk-writer.ts';
 import { badGoBoolean, goBoolean } from './parameters.ts';
 import { queryResultJson } from './result-json.ts';
+import { waitSeconds } from './query-waits.ts';
 
 /** Maximum number of steps, as in Prometheus: enough for 60 s over a week, or 1 h over a year. */
 const stepsMax = 11_000;
@@ -102,7 +103,7 @@ function answer(
   const value = limit === undefined ? result.value : truncated(result.value, limit);
   if (value !== result.value) warnings.push(truncatedWarning);
   const statsJson = stats === '' ? '' : statsText(result, call.queuedMs, context.monotonicMs() - startedMs);
-  const explainJson = result.explained ? explainText(result.explained, context.view.readNotes?.()) : '';
+  const explainJson = result.explained ? explainText(result.explained, call, context.view.readNotes?.()) : '';
   return queryResultJson(value, { statsJson, explainJson, warnings, infos: result.infos }, context);
 }
 
@@ -115,7 +116,11 @@ function explainParameter(context: QueryContext, { parameters }: ApiCall): (() =
 }
 
 /** Times are in seconds, as in `stats`. */
-function explainText({ selectMs, parts }: ExplainedQuery, notes: readonly ReadNote[] | undefined): string {
+function explainText(
+  { selectMs, parts }: ExplainedQuery,
+  { waitedMs }: ApiCall,
+  notes: readonly ReadNote[] | undefined,
+): string {
   const alone = ({ seriesCount, examples }: Unmatched): object => ({
     series: seriesCount,
     examples: examples.map((labels) => JSON.parse(labelsJson(labels.pairs))),
@@ -131,7 +136,12 @@ function explainText({ selectMs, parts }: ExplainedQuery, notes: readonly ReadNo
     parts: part.parts.map(told),
   });
   const reads = notes?.map(({ way, outcome, fallback, count }) => ({ way, outcome, ...fallback, count }));
-  return JSON.stringify({ selectTime: selectMs / 1000, parts: parts.map(told), reads });
+  return JSON.stringify({
+    waitTime: waitedMs && waitSeconds(waitedMs),
+    selectTime: selectMs / 1000,
+    parts: parts.map(told),
+    reads,
+  });
 }
 
 /** The first `limit` series. Returns `value` itself if it has no more. */

@@ -1,14 +1,8 @@
 // The fixed bounds of a node. They suit every installation, so they are not options. For what operators set, see limits/.
-import { hourMs, kib, mib, minuteMs, secondMs } from '../base/index.ts';
+import { hourMs, kib, mib, secondMs } from '../base/index.ts';
 
-/** Longest duration of a query, with the time in the queue. Same as Prometheus's default of query.timeout. */
-export const queryTimeoutMs = 2 * minuteMs;
-/** A worker that does not answer for this long after `queryTimeoutMs` counts as stuck and is replaced. */
-export const queryStuckMs = 30 * secondMs;
 /** Queries that are evaluated at the same time. Same as Prometheus's default of query.max-concurrency. */
 export const queriesActiveMax = 20;
-/** Queries that may wait for a place. Further ones get 503. */
-export const queriesWaitingMax = 1000;
 
 /** Longest compressed body of a write. The wire kernel has the same limit. */
 export const writeBodyBytesMax = 32 * mib;

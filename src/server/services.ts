@@ -167,6 +167,7 @@ export class NodeServices {
     this.globals = new NodeGlobals(config, documents);
     this.queries = new QueryPool({
       globals: this.globals,
+      residentBytes: () => ports.usage().residentBytes,
       workers,
       clock,
       log,

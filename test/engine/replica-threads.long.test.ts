@@ -9,7 +9,7 @@ import { setImmediate } from 'node:timers/promises';
 import { gib, hourMs, RpcPeer } from '../../src/base/index.ts';
 import { SystemClock, ThreadWorkers } from '../../src/node/index.ts';
 import type { Log } from '../../src/ports/index.ts';
-import { QueryBudget } from '../../src/server/query/budget.ts';
+import { schedulerOver } from '../fixtures/server/scheduler.ts';
 import { openReplicaStore } from '../../src/server/cluster/store.ts';
 import type {
   CompactorHandlers,
@@ -60,7 +60,7 @@ async function open(dataDirectory: string): Promise<Node> {
   const compactor = new RpcPeer<CompactorHandlers>(compactorWorker.channel, listener);
   const hasClientsWaiting = (): boolean => false;
   const actors = { ingester, compactor, replicaIngester, replicaCompactor, hasClientsWaiting };
-  const queries = { budget: new QueryBudget(clock, memory.queryBudget), lend: () => undefined };
+  const queries = { ...schedulerOver(clock, memory.queryBudget), lentPeer: () => undefined };
   const opened = await openReplicaStore({ ...actors, queries }, start, { workers, clock, log });
   const kill = async (): Promise<void> => {
     await Promise.all([ingesterWorker.terminate(), compactorWorker.terminate(), opened.close()]);

@@ -55,7 +55,7 @@ function rulesOver({ storage, clock }: World, bytesMax = 64 * mib) {
     clock,
     engine: () => engine,
     rulesBytesMax: 64 * mib,
-    control: () => new SharedQueryControl({ use: 'rule', allowance: 'all' }, memory),
+    control: () => new SharedQueryControl({ use: 'rule', memoryLimit: 'free' }, memory),
     openSession: () => sessions[sessions.push(storage.reader.openQuerySession()) - 1] as Session,
     view: viewOf,
   });
@@ -63,7 +63,15 @@ function rulesOver({ storage, clock }: World, bytesMax = 64 * mib) {
     const queries = texts.map((text) => ({ text, timeMs: clock.nowMs(), isRepeated: true }));
     const patienceMs = isUnited ? minuteMs : undefined;
     const results = await clock.runUntil(
-      calls.evaluate({ id: 1, tenants, queuedMs: 0, subqueryStepMs: minuteMs, queries, patienceMs }),
+      calls.evaluate({
+        id: 1,
+        tenants,
+        queuedMs: 0,
+        memoryLimit: 'free',
+        subqueryStepMs: minuteMs,
+        queries,
+        patienceMs,
+      }),
     );
     assert.equal(memory.heldBytes, 0);
     return { results, readsCount: sessions.splice(0).length };

@@ -17,7 +17,7 @@ import { decodeWanted, type WantedLabels } from './wanted.ts';
 
 /** Counts the memory of one answer. */
 export interface AnswerMemory {
-  /** A negative `count` releases memory. Throws READ_TOO_LARGE, and STORE_BUSY if others hold too much. */
+  /** A negative `count` releases memory. Throws READ_TOO_LARGE, and MEMORY_REFUSED if others hold too much. */
   readonly addBytes: (count: number) => void;
   readonly release: () => void;
 }
@@ -47,7 +47,7 @@ export class AnswerReader {
   /**
    * Yields nothing if nothing is found; a fragment and digests are always one frame. `return()` frees everything. It first waits
    * for the current frame, which fails with READ_CANCELLED after `signal`. Throws WANTED_INVALID, READ_TOO_LARGE,
-   * READ_NOT_SHARED, STORE_BUSY, STORAGE_REPLAYING, PART_CORRUPT, BUCKET_UNAVAILABLE.
+   * READ_NOT_SHARED, MEMORY_REFUSED, STORAGE_REPLAYING, PART_CORRUPT, BUCKET_UNAVAILABLE.
    */
   async *read(
     selection: ReadSelection,
@@ -108,7 +108,7 @@ async function declinable<T>(evaluated: Promise<T>): Promise<T> {
   try {
     return await evaluated;
   } catch (error) {
-    if (!(error instanceof TimbalaError) || /^(?:PART|STORAGE|STORE|LOG|READ)_/.test(error.code)) throw error;
+    if (!(error instanceof TimbalaError) || /^(?:PART|STORAGE|STORE|LOG|READ|MEMORY)_/.test(error.code)) throw error;
     throw new TimbalaError('READ_NOT_SHARED', { what: error.message, causeCode: error.code }, { cause: error });
   }
 }

@@ -2,6 +2,7 @@
 // evaluates the query of a client, so other nodes never wait for one.
 import { serveReplicaReader } from '../../distributed/index.ts';
 import { readerForReplica } from '../../distributed/read/index.ts';
+import { jobPolicies } from '../../scheduler/index.ts';
 import { engineKernels } from '../../wasm/index.ts';
 import { QueryMemory } from '../query/memory.ts';
 import { openRoleReader } from '../storage/role-reader.ts';
@@ -15,6 +16,8 @@ export async function startReplicaRole(role: RoleContext): Promise<void> {
   const shared = new QueryMemory(role);
   serveReplicaReader(
     role.channel,
-    readerForReplica(reader, role.ports.clock, engineKernels(modules), () => shared.forAnswer('all')),
+    readerForReplica(reader, role.ports.clock, engineKernels(modules), () =>
+      shared.forAnswer(jobPolicies.read.memory.first),
+    ),
   );
 }

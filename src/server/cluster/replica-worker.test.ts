@@ -8,8 +8,8 @@ import { type ReaderMethods, type ReplicaReader, serveReplicaReader } from '../.
 import type { Extent } from '../../model/index.ts';
 import { createInlineChannel, type Workers } from '../../ports/index.ts';
 import { TestLog } from '../../../test/fixtures/server/node.ts';
+import { schedulerOver } from '../../../test/fixtures/server/scheduler.ts';
 import { planMemory } from '../memory-plan.ts';
-import { QueryBudget } from '../query/budget.ts';
 import type { ReadStorage } from './reading-worker.ts';
 import { ReplicaWorker } from './replica-worker.ts';
 
@@ -18,18 +18,14 @@ const selection = { fromMs: 0, toMs: 9, wanted: Uint8Array.of() };
 const [ofReplica, ofLent] = [1, 2];
 
 function stage() {
-  const loans = { openCount: 0, isCrowded: false };
+  const loans = { hasNoMemory: false };
   const [here, lentEnd] = createInlineChannel();
   const read: ReplicaReader['read'] = async function* () {
-    if (loans.isCrowded) throw new TimbalaError('STORE_BUSY', 'no memory');
+    if (loans.hasNoMemory) throw new TimbalaError('MEMORY_REFUSED', 'no memory');
     yield Uint8Array.of(ofLent);
   };
   serveReplicaReader(lentEnd, { read } as ReplicaReader);
   const peer = new RpcPeer<ReaderMethods>(here);
-  const lend = () => {
-    loans.openCount++;
-    return { peer, giveBack: () => loans.openCount-- };
-  };
   const running = new Set<(cause: unknown) => void>();
   const workers: Workers = {
     createChannel: createInlineChannel,
@@ -53,9 +49,14 @@ function stage() {
   const deaf = new RpcPeer(createInlineChannel()[0]);
   const clock = new SimClock(0);
   const log = new TestLog();
-  const queries = { budget: new QueryBudget(clock, planMemory(gib, 2, true).queryBudget), lend };
+  const queries = {
+    ...schedulerOver(clock, planMemory(gib, 2, true).queryBudget, { workersMax: 2 }),
+    lentPeer: () => peer,
+  };
+  const countSpare = (): number => queries.scheduler.countSpare(1, 1);
+  countSpare();
   const replica = new ReplicaWorker({ ingester: deaf, compactor: deaf, workers } as ReadStorage, queries, clock, log);
-  return { replica, clock, running, log, loans };
+  return { replica, clock, running, log, loans, countSpare };
 }
 
 test('a member that is alone runs the worker only while it reads', async () => {
@@ -90,7 +91,7 @@ test('beside another member the worker starts at once and stays, and is replaced
 });
 
 test('a read borrows a worker only beside heavy work, and comes back if it gets no memory there', async () => {
-  const { replica, clock, loans } = stage();
+  const { replica, clock, loans, countSpare } = stage();
   const servedBy = async (): Promise<number | undefined> => {
     for await (const [byte] of replica.reader.read(selection, [])) return byte;
     return undefined;
@@ -99,11 +100,11 @@ test('a read borrows a worker only beside heavy work, and comes back if it gets 
     assert.equal(await servedBy(), ofReplica);
     await clock.advance(100);
     assert.equal(await servedBy(), ofLent);
-    loans.isCrowded = true;
+    loans.hasNoMemory = true;
     assert.equal(await servedBy(), ofReplica);
-    loans.isCrowded = false;
+    loans.hasNoMemory = false;
     break;
   }
   assert.equal(await servedBy(), ofReplica);
-  assert.equal(loans.openCount, 0);
+  assert.equal(countSpare(), 1);
 });

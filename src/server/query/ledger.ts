@@ -2,15 +2,12 @@
 // while it evaluates. There is no lock: a thread adds first, and takes that back if it was too much. So a race can refuse two threads,
 // but never admits too much.
 import { kib } from '../../base/index.ts';
+import { type MemoryUse, memoryUses } from '../../scheduler/index.ts';
 import type { QueryBudgetPlan } from '../memory-plan.ts';
-
-/** Queries of clients, queries of rules, and reads of other members. */
-export const memoryUses = ['client', 'rule', 'read'] as const;
-export type MemoryUse = (typeof memoryUses)[number];
 
 /** The ledger counts in these units, so that most allocations do not touch it. */
 const unitBytes = 64 * kib;
-const word = { client: 0, rule: 1, read: 2, claim: 3, urgentCount: 4 } as const;
+const word = { client: 0, rule: 1, read: 2, clientReservation: 3, highReservationsCount: 4 } as const;
 
 export const newLedgerMemory = (): SharedArrayBuffer =>
   new SharedArrayBuffer(Object.keys(word).length * Int32Array.BYTES_PER_ELEMENT);
@@ -65,27 +62,27 @@ export class Ledger {
     Atomics.add(this.#ofNode, word[use], units - Atomics.exchange(this.#ofThread, word[use], units));
   }
 
-  /** What large queries of clients must leave for the one that has its turn. */
-  get claimedBytes(): number {
-    return unitBytes * Atomics.load(this.#ofNode, word.claim);
+  /** What large queries of clients must leave for the one that is retried. */
+  get clientReservationBytes(): number {
+    return unitBytes * Atomics.load(this.#ofNode, word.clientReservation);
   }
 
-  set claimedBytes(bytes: number) {
-    Atomics.store(this.#ofNode, word.claim, Math.ceil(bytes / unitBytes));
+  set clientReservationBytes(bytes: number) {
+    Atomics.store(this.#ofNode, word.clientReservation, Math.ceil(bytes / unitBytes));
   }
 
-  /** Never raises the claim, because a query may still grow when its turn has ended. */
-  lowerClaim(bytes: number): void {
-    const units = Atomics.load(this.#ofNode, word.claim);
-    Atomics.compareExchange(this.#ofNode, word.claim, units, Math.min(units, Math.ceil(bytes / unitBytes)));
+  /** Never raises the reservation, because a query may still grow after its job has ended. */
+  lowerClientReservation(bytes: number): void {
+    const units = Atomics.load(this.#ofNode, word.clientReservation);
+    Atomics.compareExchange(this.#ofNode, word.clientReservation, units, Math.min(units, Math.ceil(bytes / unitBytes)));
   }
 
-  /** What they must also leave for rules and reads that have their turn. */
-  get urgentBytes(): number {
-    return this.#plan.queryBytesMax * Atomics.load(this.#ofNode, word.urgentCount);
+  /** What they must also leave for rules and reads that are retried. */
+  get highReservationsBytes(): number {
+    return this.#plan.queryBytesMax * Atomics.load(this.#ofNode, word.highReservationsCount);
   }
 
-  countUrgent(change: 1 | -1): void {
-    Atomics.add(this.#ofNode, word.urgentCount, change);
+  countHighReservations(change: 1 | -1): void {
+    Atomics.add(this.#ofNode, word.highReservationsCount, change);
   }
 }

@@ -1,15 +1,15 @@
 // A worker's side of the memory that all queries share (docs/decisions/0054-query-memory.md). It also counts array buffers, which the
-// limit of the JavaScript heap does not include. Nothing waits here: work that gets no memory fails, and budget.ts repeats it.
+// limit of the JavaScript heap does not include. Nothing waits here: work that gets no memory fails, and the scheduler retries it.
 //
 // What a large query has released stays in the ledger until this thread has collected its garbage.
 import { mib, present, RpcPeer, TimbalaError } from '../../base/index.ts';
 import type { AnswerMemory } from '../../distributed/read/index.ts';
 import { LimitedQueryControl, type QueryControl, type QueryLimits } from '../../promql/index.ts';
-import { queryTimeoutMs } from '../bounds.ts';
+import { type MemoryLimit, type MemoryUse, memoryUses, queryTimeoutMs } from '../../scheduler/index.ts';
 import type { QueryBudgetPlan } from '../memory-plan.ts';
 import type { RoleContext, StorageStart, ThreadPorts } from '../role.ts';
-import { Ledger, type LedgerAccount, type MemoryUse, memoryUses } from './ledger.ts';
-import type { Allowance, BudgetHandlers, BudgetListener } from './protocol.ts';
+import { Ledger, type LedgerAccount } from './ledger.ts';
+import type { BudgetHandlers, BudgetListener } from './protocol.ts';
 
 /** The garbage of a query up to this size dies in the young generation, so it is not counted. */
 const smallBytesMax = 4 * mib;
@@ -21,7 +21,7 @@ const freeShareMin = 1 / 4;
 /** One query or read. */
 interface Holder {
   readonly use: MemoryUse;
-  readonly allowance: Allowance;
+  readonly memoryLimit: MemoryLimit;
   bytes: number;
   /** True if it has ever held more than `smallBytesMax`. */
   isLarge: boolean;
@@ -62,14 +62,14 @@ export class QueryMemory {
   }
 
   get #isAwaited(): boolean {
-    return this.#ledger.claimedBytes + this.#ledger.urgentBytes > 0;
+    return this.#ledger.clientReservationBytes + this.#ledger.highReservationsBytes > 0;
   }
 
   /** A negative `count` releases memory. False: others hold too much, and nothing was added. */
   add(holder: Holder, count: number): boolean {
     if (holder.isReleased) return true;
     if (count > 0) {
-      if (holder.allowance === 'share' && holder.bytes + count > this.plan.shareBytesMax) return false;
+      if (holder.memoryLimit === 'share' && holder.bytes + count > this.plan.shareBytesMax) return false;
       while (!this.#take(holder, count)) if (!this.#freeFor(holder)) return false;
     } else if (holder.isLarge) this.#garbageBytes[holder.use] -= count;
     this.#heldBytes[holder.use] += count;
@@ -88,22 +88,23 @@ export class QueryMemory {
   }
 
   #take(holder: Holder, count: number): boolean {
-    const { use, allowance } = holder;
+    const { use, memoryLimit } = holder;
     const bytes = this.#heldBytes[use] + this.#garbageBytes[use] + count;
     if (bytes <= this.#ledger.takenBytes(use)) return true;
     if (holder.bytes + count <= smallBytesMax) return this.#ledger.raise(use, bytes, 0);
     if (this.heldBytes + count > this.plan.threadBytesMax) return false;
     if (use !== 'client') return this.#ledger.raise(use, bytes, 0);
-    const claimedBytes = allowance === 'turn' ? 0 : this.#ledger.claimedBytes + this.#ledger.urgentBytes;
-    if (!this.#ledger.raise(use, bytes, this.plan.forSmallBytes + claimedBytes)) return false;
-    if (allowance === 'turn') this.#ledger.lowerClaim(this.plan.queryBytesMax - holder.bytes - count);
+    const ofOthersBytes =
+      memoryLimit === 'reserved' ? 0 : this.#ledger.clientReservationBytes + this.#ledger.highReservationsBytes;
+    if (!this.#ledger.raise(use, bytes, this.plan.forSmallBytes + ofOthersBytes)) return false;
+    if (memoryLimit === 'reserved') this.#ledger.lowerClientReservation(this.plan.queryBytesMax - holder.bytes - count);
     return true;
   }
 
   /** False if this thread has nothing to free. */
-  #freeFor({ use, allowance }: Holder): boolean {
+  #freeFor({ use, memoryLimit }: Holder): boolean {
     // No answer is cut off for a query that can join those that wait.
-    const canWait = use === 'client' && allowance !== 'turn' && this.#isAwaited;
+    const canWait = use === 'client' && memoryLimit !== 'reserved' && this.#isAwaited;
     return this.#collectIfWorthwhile() || (!canWait && this.#giveUp(false));
   }
 
@@ -129,24 +130,24 @@ export class QueryMemory {
   }
 
   /** The memory of one read of another member. */
-  forAnswer(allowance: Allowance): AnswerMemory {
-    const holder: Holder = { use: 'read', allowance, bytes: 0, isLarge: false };
+  forAnswer(memoryLimit: MemoryLimit): AnswerMemory {
+    const holder: Holder = { use: 'read', memoryLimit, bytes: 0, isLarge: false };
     const addBytes = (count: number): void => {
       if (holder.bytes + count > this.plan.answerBytesMax) {
         const what = `a node would need more than ${Math.floor(this.plan.answerBytesMax / mib)} MiB for its part of the query`;
         throw new TimbalaError('READ_TOO_LARGE', `${what}; select fewer series or a shorter range`);
       }
-      if (!this.add(holder, count)) throw new TimbalaError('STORE_BUSY', crowdedText(this.plan));
+      if (!this.add(holder, count)) throw new TimbalaError('MEMORY_REFUSED', refusalText(this.plan));
     };
     return { addBytes, release: () => this.release(holder) };
   }
 }
 
-function crowdedText({ bytesMax }: QueryBudgetPlan): string {
+function refusalText({ bytesMax }: QueryBudgetPlan): string {
   return `this query and the other running queries need more than their part of ${Math.floor(bytesMax / mib)} MiB; try again later`;
 }
 
-interface SharedQueryLimits extends Omit<QueryLimits, 'bytesMax'>, Pick<Holder, 'use' | 'allowance'> {
+interface SharedQueryLimits extends Omit<QueryLimits, 'bytesMax'>, Pick<Holder, 'use' | 'memoryLimit'> {
   readonly remainingMs?: () => number;
   readonly countRead?: (samplesCount: number) => void;
 }
@@ -159,12 +160,12 @@ export class SharedQueryControl implements QueryControl {
   readonly remainingMs: () => number;
   readonly countRead: (samplesCount: number) => void;
   /** True if it was refused memory because of other queries. */
-  wasCrowded = false;
+  wasRefused = false;
 
   constructor(limits: SharedQueryLimits, memory: QueryMemory) {
     this.#own = new LimitedQueryControl({ ...limits, bytesMax: memory.plan.queryBytesMax });
     this.#memory = memory;
-    this.#holder = { use: limits.use, allowance: limits.allowance, bytes: 0, isLarge: false };
+    this.#holder = { use: limits.use, memoryLimit: limits.memoryLimit, bytes: 0, isLarge: false };
     this.remainingMs = limits.remainingMs ?? ((): number => queryTimeoutMs);
     this.countRead = limits.countRead ?? ((): void => {});
   }
@@ -190,8 +191,8 @@ export class SharedQueryControl implements QueryControl {
     this.#own.addBytes(count);
     if (this.#memory.add(this.#holder, count)) return;
     this.#own.addBytes(-count);
-    this.wasCrowded = true;
-    throw new TimbalaError('QUERY_TOO_MUCH_MEMORY', crowdedText(this.#memory.plan));
+    this.wasRefused = true;
+    throw new TimbalaError('QUERY_TOO_MUCH_MEMORY', refusalText(this.#memory.plan));
   }
 
   /** Call this when the query has ended and its answer has been sent. */

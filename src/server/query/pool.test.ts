@@ -1,7 +1,7 @@
 // The pool with scripted workers: queries that are many, slow or cancelled, and workers that die.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { dayMs, gib, type Handlers, minuteMs, RpcPeer, TimbalaError } from '../../base/index.ts';
+import { dayMs, gib, type Handlers, hourMs, minuteMs, RpcPeer, TimbalaError } from '../../base/index.ts';
 import type { ClusterReads } from '../../distributed/index.ts';
 import { SimClock } from '../../../sim/clock.ts';
 import {
@@ -15,7 +15,8 @@ import {
 import { loadTestModules } from '../../../test/fixtures/wasm/modules.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
 import { planMemory } from '../memory-plan.ts';
-import { queriesActiveMax, queryStuckMs, queryTimeoutMs } from '../bounds.ts';
+import { queryStuckMs, queryTimeoutMs } from '../../scheduler/index.ts';
+import { queriesActiveMax } from '../bounds.ts';
 import { QueryPool } from './pool.ts';
 import { QueryProgress } from './progress.ts';
 import type { AnswerHead, QueryCall, TypedCall } from './protocol.ts';
@@ -24,9 +25,11 @@ import { TestLog } from '../../../test/fixtures/server/node.ts';
 const utf8 = new TextEncoder();
 const chunk = (text: string): Uint8Array<ArrayBuffer> => utf8.encode(text);
 
+const noMemory = (): Error => new TimbalaError('MEMORY_REFUSED', 'no memory');
+
 /** A query worker whose calls wait until the test answers them. */
 class ScriptedWorker {
-  readonly calls: { readonly call: QueryCall; answer(head: Partial<AnswerHead>): void; crowd(): void }[] = [];
+  readonly calls: { readonly call: QueryCall; answer(head: Partial<AnswerHead>): void; refuse(): void }[] = [];
   readonly chunks: string[] = [];
   readonly dropped: number[] = [];
   rulesCount = 0;
@@ -50,17 +53,17 @@ class ScriptedWorker {
     void new RpcPeer(workerEnd, {
       opened: () => this.whenOpened,
       answer: (call: QueryCall) =>
-        new Promise<AnswerHead | 'crowded'>((answered) => {
+        new Promise<AnswerHead>((answered, failed) => {
           const base = { status: 200, headers: {}, chunk: chunk('first'), isLast: true, errorText: undefined };
-          this.calls.push({ call, answer: (head) => answered({ ...base, ...head }), crowd: () => answered('crowded') });
+          this.calls.push({ call, answer: (head) => answered({ ...base, ...head }), refuse: () => failed(noMemory()) });
         }),
       next: () => {
         const text = this.chunks.shift() ?? '';
         return { chunk: chunk(text), isLast: this.chunks.length === 0 };
       },
       evaluate: ({ queries: [query], patienceMs }: TypedCall) => {
-        if (query?.text === 'large' && this.rulesCount++ === 0)
-          throw new TimbalaError('RULES_UNAVAILABLE', 'no memory');
+        if (query?.text === 'large' && this.rulesCount++ === 0) throw noMemory();
+        if (query?.text === 'huge') throw noMemory();
         if (query?.text !== 'heavy') return [{ error: String(++this.rulesCount) }];
         return patienceMs === undefined ? new Promise(() => this.heavyCount++) : ['slow'];
       },
@@ -97,7 +100,9 @@ function newPool(
   workers: ScriptedWorkers;
   log: TestLog;
   clock: SimClock;
+  usage: { residentBytes: number };
 } {
+  const usage = { residentBytes: 0 };
   const clock = new SimClock(1000);
   const workers = new ScriptedWorkers();
   const log = new TestLog();
@@ -105,6 +110,7 @@ function newPool(
   const pool = new QueryPool({
     globals: { subqueryStepMs: 60_000, federatedLabels: () => assert.fail('nothing federates') },
     clusterReads,
+    residentBytes: () => usage.residentBytes,
     noteRead: () => {},
     ruleReports: async () => ({ reports: [], warnings: [] }),
     workers,
@@ -121,7 +127,7 @@ function newPool(
     compactor: deafPeer<CompactorHandlers>(),
   });
   pool.start();
-  return { pool, workers, log, clock };
+  return { pool, workers, log, clock, usage };
 }
 
 function request(
@@ -153,20 +159,20 @@ async function bodyText({ body }: HttpAnswer): Promise<string> {
   return Buffer.concat(parts).toString();
 }
 
-test('an answer of one chunk frees its place at once', async () => {
+test('an answer of one chunk frees its slot at once', async () => {
   const { pool, workers } = newPool();
   const answer = pool.answer(request(), 'query');
   await settle();
-  assert.equal(pool.activeCount, 1);
+  assert.equal(pool.scheduler.activeCount, 1);
   workers.all[0]?.calls[0]?.answer({ headers: { 'content-encoding': 'gzip' } });
   const { status, headers, body } = await answer;
   assert.equal(status, 200);
   assert.equal(headers['content-encoding'], 'gzip');
   assert.ok(body instanceof Uint8Array);
-  assert.equal(pool.activeCount, 0);
+  assert.equal(pool.scheduler.activeCount, 0);
 });
 
-test('an answer of several chunks is pulled chunk by chunk, and keeps no place meanwhile', async () => {
+test('an answer of several chunks is pulled chunk by chunk, and keeps no slot meanwhile', async () => {
   const { pool, workers } = newPool();
   const answering = pool.answer(request(), 'query');
   await settle();
@@ -174,7 +180,7 @@ test('an answer of several chunks is pulled chunk by chunk, and keeps no place m
   worker?.chunks.push('second', 'third');
   worker?.calls[0]?.answer({ isLast: false });
   const answer = await answering;
-  assert.equal(pool.activeCount, 0);
+  assert.equal(pool.scheduler.activeCount, 0);
   assert.equal(await bodyText(answer), 'firstsecondthird');
   assert.deepEqual(worker?.dropped, []);
 });
@@ -193,7 +199,7 @@ test('if a client disconnects in the middle of an answer, the worker discards th
   }
   await settle();
   assert.deepEqual(worker?.dropped, [worker?.calls[0]?.call.id]);
-  assert.equal(pool.activeCount, 0);
+  assert.equal(pool.scheduler.activeCount, 0);
 });
 
 test('if a client disconnects before the answer, its query is cancelled through shared memory', async () => {
@@ -225,7 +231,7 @@ test('queries over the limit wait in order, and one whose client disconnects lea
   );
   const waiting = pool.answer(request(), 'query');
   await settle();
-  assert.deepEqual([pool.activeCount, pool.waitingCount], [queriesActiveMax, 2]);
+  assert.deepEqual([pool.scheduler.activeCount, pool.scheduler.waitingCount], [queriesActiveMax, 2]);
   leave();
   assert.equal((await leaving).status, 499);
   const calls = workers.all.flatMap((worker) => worker.calls);
@@ -233,17 +239,17 @@ test('queries over the limit wait in order, and one whose client disconnects lea
   calls[0]?.answer({});
   await running[0];
   await settle();
-  assert.deepEqual([pool.activeCount, pool.waitingCount], [queriesActiveMax, 0]);
+  assert.deepEqual([pool.scheduler.activeCount, pool.scheduler.waitingCount], [queriesActiveMax, 0]);
   for (const worker of workers.all) for (const { answer } of worker.calls) answer({});
   assert.equal((await waiting).status, 200);
   await Promise.all(running);
-  assert.equal(pool.activeCount, 0);
+  assert.equal(pool.scheduler.activeCount, 0);
 });
 
 /** A query that takes so long makes a further worker start. */
 const longMs = 200;
 
-test('rules wait neither for a place nor for a worker that clients keep busy, and no client gets theirs', async () => {
+test('rules wait neither for a slot nor for a worker that clients keep busy, and no client gets theirs', async () => {
   const { pool, workers, clock } = newPool();
   const evaluate = (): Promise<unknown> => pool.evaluate([{ text: '1', timeMs: 0 }]);
   await evaluate();
@@ -261,7 +267,7 @@ test('rules wait neither for a place nor for a worker that clients keep busy, an
   answerAll();
   await Promise.all(answers);
   assert.deepEqual(
-    [workers.all.map(({ rulesCount }) => rulesCount), workers.all[2]?.calls, pool.activeCount],
+    [workers.all.map(({ rulesCount }) => rulesCount), workers.all[2]?.calls, pool.scheduler.activeCount],
     [[1, 0, queriesActiveMax], [], 0],
   );
 });
@@ -340,19 +346,22 @@ test('a query that gets too little memory in a further worker begins again in th
   await clock.advance(longMs);
   const answer = pool.answer(request(), 'query');
   await settle();
-  workers.all[1]?.calls[0]?.crowd();
+  workers.all[1]?.calls[0]?.refuse();
   await settle();
   assert.deepEqual(
-    workers.all.map(({ calls }) => calls.map(({ call }) => call.allowance)),
-    [['all', 'all', 'turn'], ['share']],
+    workers.all.map(({ calls }) => calls.map(({ call }) => call.memoryLimit)),
+    [['free', 'free', 'reserved'], ['share']],
   );
   workers.all[0]?.calls[2]?.answer({});
   assert.equal((await answer).status, 200);
-  assert.equal(pool.activeCount, 2);
+  assert.equal(pool.scheduler.activeCount, 2);
 });
 
 test('a rule that gets too little memory is repeated', async () => {
   assert.equal((await newPool().pool.evaluate([{ text: 'large', timeMs: 0 }])).length, 1);
+  await assert.rejects(newPool().pool.evaluate([{ text: 'huge', timeMs: 0 }]), {
+    message: 'RULES_UNAVAILABLE: no memory',
+  });
 });
 
 test('only a further worker that is idle is lent, and it gets no query and does not end meanwhile', async () => {
@@ -362,12 +371,17 @@ test('only a further worker that is idle is lent, and it gets no query and does 
     await settle();
     return workers.all.map(({ calls }) => calls.length);
   };
+  const lend = async () => {
+    const ticket = pool.scheduler.submit({ kind: 'read', replicaBusyMs: 100 });
+    const decision = await ticket.decision;
+    return decision.kind === 'start' && decision.worker !== undefined ? ticket : void ticket.end();
+  };
   await settle();
-  assert.equal(pool.lend(), undefined);
+  assert.equal(await lend(), undefined);
   await settle();
-  const lent = pool.lend() ?? assert.fail('the first attempt has started no worker');
-  assert.equal(pool.lend(), undefined);
-  await clock.advance(6 * minuteMs);
+  const lent = (await lend()) ?? assert.fail('the first attempt has started no worker');
+  assert.equal(await lend(), undefined);
+  await clock.advance(2 * hourMs);
   assert.deepEqual(
     [await ask(), await ask()],
     [
@@ -375,13 +389,15 @@ test('only a further worker that is idle is lent, and it gets no query and does 
       [2, 0],
     ],
   );
-  lent.giveBack();
+  lent.end();
   assert.deepEqual(await ask(), [2, 1]);
-  assert.equal(pool.lend(), undefined);
+  assert.equal(await lend(), undefined);
 });
 
-test('a further worker ends after five minutes with only short queries, and the first one stays', async () => {
-  const { pool, workers, log, clock } = newPool();
+/** A pool that has just needed its second worker. */
+async function withTwoWorkers(memory?: Parameters<typeof newPool>[0]) {
+  const made = newPool(memory);
+  const { pool, workers, clock } = made;
   const endedIndexes: number[] = [];
   const askTwo = async (durationMs = longMs): Promise<void> => {
     for (const _ of [1, 2]) void pool.answer(request(), 'query');
@@ -393,6 +409,26 @@ test('a further worker ends after five minutes with only short queries, and the 
   };
   await askTwo();
   for (const [index, { handle }] of workers.all.entries()) void handle.ended.then(() => endedIndexes.push(index));
+  assert.equal(workers.all.length, 2);
+  return { ...made, askTwo, endedIndexes };
+}
+
+test('with ample memory a further worker stays for an hour, and it ends as soon as memory is short', async () => {
+  const ample = await withTwoWorkers();
+  await ample.clock.advance(59 * minuteMs);
+  assert.deepEqual(ample.endedIndexes, []);
+  await ample.clock.advance(2 * minuteMs);
+  assert.deepEqual(ample.endedIndexes, [1]);
+  const { clock, usage, endedIndexes } = await withTwoWorkers();
+  await clock.advance(20 * minuteMs);
+  usage.residentBytes = 13 * gib;
+  await clock.advance(10_000);
+  assert.deepEqual(endedIndexes, [1]);
+});
+
+test('on a small node, a further worker ends after five minutes with only short queries, and the first one stays', async () => {
+  const { pool, workers, log, clock, usage, askTwo, endedIndexes } = await withTwoWorkers(planMemory(gib, 2));
+  usage.residentBytes = gib / 8;
   await clock.advance(4 * minuteMs);
   await askTwo();
   await clock.advance(4 * minuteMs);
@@ -446,7 +482,7 @@ test('if a worker runs out of memory, its queries get 422, and it is replaced', 
   await settle();
   workers.all[1]?.calls[0]?.answer({});
   assert.equal((await after).status, 200);
-  assert.equal(pool.activeCount, 0);
+  assert.equal(pool.scheduler.activeCount, 0);
 });
 
 test('a query that waits for too long is answered with 503', async () => {
@@ -459,10 +495,10 @@ test('a query that waits for too long is answered with 503', async () => {
   const answer = await waiting;
   assert.equal(answer.status, 503);
   assert.match(await bodyText(answer), /"errorType":"timeout","error":"query timed out in query queue"/);
-  assert.equal(pool.waitingCount, 0);
+  assert.equal(pool.scheduler.waitingCount, 0);
   for (const worker of workers.all) for (const { answer: reply } of worker.calls) reply({});
   await Promise.all(running);
-  assert.equal(pool.activeCount, 0);
+  assert.equal(pool.scheduler.activeCount, 0);
 });
 
 test('a worker that is stuck in a query is replaced after the time limit', async () => {
@@ -513,6 +549,7 @@ test('running and waiting queries are listed with their progress and user', asyn
     params: { query: 'up{a="b"}', start: '5', step: '1m' },
     startTime: '1970-01-01T00:00:01.000Z',
     execQueueTime: 0.25,
+    waitTime: { concurrency: 0, memory: 0, worker: 0.25 },
     evalTotalTime: 1.5,
     samplesRead: 42,
     httpRequest: { clientIP: '127.0.0.1', headers: { 'User-Agent': 'Grafana/12.0', 'X-Dashboard-Uid': 'shop' } },
@@ -527,6 +564,30 @@ test('running and waiting queries are listed with their progress and user', asyn
     top.map(({ endpoint, count, errors, evalTotalTime }) => [endpoint, count, errors, evalTotalTime]),
     [['query_range', 1, 0, 1.5]],
   );
+});
+
+test('Activity says what a query waits for, and its worker is told what it has waited for', async () => {
+  const { pool, workers, clock } = newPool({ ...planMemory(16 * gib, 2), queriesActiveMax: 1, queryWorkersMax: 1 });
+  for (const _ of [1, 2, 3]) void pool.answer(request(), 'query');
+  const waitsOf = async (passedMs: number) => {
+    await clock.advance(0);
+    await clock.advance(passedMs);
+    const { waitingFor, waitTime } = pool.watched.active().queries.at(-1) ?? assert.fail('no query');
+    return { waitingFor, ...waitTime };
+  };
+  assert.deepEqual(await waitsOf(1000), { waitingFor: 'concurrency', concurrency: 1, memory: 0, worker: 0 });
+  const { calls } = workers.all[0] ?? assert.fail('no worker');
+  calls[0]?.answer({});
+  await settle();
+  // This retry has the reservation, so the next one waits for it.
+  calls[1]?.refuse();
+  assert.deepEqual(await waitsOf(500), { waitingFor: 'worker', concurrency: 1, memory: 0, worker: 0.5 });
+  const [last, retried] = [3, 2].map((id) => calls.findLast(({ call }) => call.id === id));
+  last?.refuse();
+  assert.deepEqual(await waitsOf(2000), { waitingFor: 'memory', concurrency: 1, memory: 2.5, worker: 0 });
+  retried?.answer({});
+  assert.deepEqual(await waitsOf(250), { waitingFor: 'worker', concurrency: 1, memory: 2.5, worker: 0.25 });
+  assert.deepEqual(calls.at(-1)?.call.waitedMs, { concurrency: 1000, memory: 2500, worker: 0 });
 });
 
 test('if an operator cancels a query, its client learns so, whether it ran or waited', async () => {

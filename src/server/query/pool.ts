@@ -1,8 +1,5 @@
-// The main thread's client of the query workers. It limits the number of active queries and queues the others. A client
-// that disconnects cancels its query. If a worker dies, only its own queries fail, and a new worker replaces it.
-// Each worker has its own heap, compiled code and caches. So a further one starts only if a query would wait noticeably, and ends after
-// five minutes in which none would have. The oldest stays.
-// A further worker that is idle can be lent to a read of another member, and gets no queries meanwhile.
+// The main thread's client of the query workers. It makes a job of each call, sends it where the scheduler says (src/scheduler/), and
+// brings the answer back. A client that disconnects cancels its query.
 import {
   type ApiCall,
   ApiError,
@@ -12,220 +9,139 @@ import {
   toApiError,
   type UsagePage,
 } from '../../api/index.ts';
-import {
-  assert,
-  errorMessage,
-  hasCode,
-  mib,
-  minuteMs,
-  reportIfBug,
-  RpcPeer,
-  secondMs,
-  type Span,
-  type Transferred,
-} from '../../base/index.ts';
+import { errorText, hasCode, reportIfBug, type RpcPeer, TimbalaError, type Transferred } from '../../base/index.ts';
 import { type ClusterReads, type ReaderMethods, ReadService } from '../../distributed/index.ts';
 import { defaultTenant, type Tenants, tenantsText } from '../../model/index.ts';
+import type { Clock, HttpAnswer, HttpRequest } from '../../ports/index.ts';
 import {
-  type Clock,
-  type HttpAnswer,
-  type HttpRequest,
-  type Log,
-  waitAtMost,
-  type Workers,
-} from '../../ports/index.ts';
-import { chooseEncoding } from './answer-encoder.ts';
-import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
-import { queryStuckMs, queryTimeoutMs } from '../bounds.ts';
-import { QueryBudget } from './budget.ts';
-import { QueryGate, type RulePace } from './gate.ts';
-import { HelpDispatch } from './help-dispatch.ts';
-import { QueryProgress } from './progress.ts';
-import type {
-  AnswerChunk,
-  HelpWanted,
-  QueryCall,
-  QueryHandlers,
-  QueryListener,
-  StepsCall,
-  StepsMessage,
-} from './protocol.ts';
-import { quickMsMax, SlowRules } from './slow-rules.ts';
-import { transferSteps } from './steps-message.ts';
-import type { StorageStart } from '../role.ts';
+  type Job,
+  type JobRefusal,
+  type JobTicket,
+  type MemoryLimit,
+  queriesWaitingMax,
+  Scheduler,
+  type WorkerId,
+} from '../../scheduler/index.ts';
 import type { NodeGlobals } from '../global-settings.ts';
 import type { ReportOrder } from '../usage/index.ts';
-import type { QueryWorker } from './query-worker.ts';
+import { chooseEncoding } from './answer-encoder.ts';
+import { QueryBudget } from './budget.ts';
+import { QueryProgress } from './progress.ts';
+import type { AnswerChunk, HelpWanted, QueryCall, QueryListener, StepsCall, StepsMessage } from './protocol.ts';
+import { quickMsMax, SlowRules } from './slow-rules.ts';
+import { transferSteps } from './steps-message.ts';
+import { deathError, type QueryThread, type QueryThreadOptions, QueryThreads } from './threads.ts';
 import type { TypedQuery, TypedResult } from './typed-query.ts';
+import { QueryWaits } from './waits.ts';
 import { WatchedQueries, type WatchedQuery } from './watched-queries.ts';
 
-export interface QueryPoolOptions {
-  readonly workers: Workers;
+export interface QueryPoolOptions extends QueryThreadOptions, Pick<QueryListener, 'ruleReports' | 'noteRead'> {
   readonly clock: Clock;
-  readonly log: Log;
-  readonly start: StorageStart;
   readonly globals: Pick<NodeGlobals, 'subqueryStepMs' | 'federatedLabels'>;
-  readonly ingester: RpcPeer<IngesterHandlers>;
-  readonly compactor: RpcPeer<CompactorHandlers>;
-  readonly ruleReports: QueryListener['ruleReports'];
-  readonly noteRead: QueryListener['noteRead'];
+  readonly residentBytes: () => number;
   /** Reads from the whole cluster. Undefined on a single node. */
   readonly clusterReads?: ClusterReads | undefined;
 }
 
-interface LentWorker {
-  readonly peer: RpcPeer<ReaderMethods>;
-  readonly giveBack: () => void;
+/** What the log says of a job that is stuck. */
+interface LoggedCall extends Pick<QueryCall, 'id' | 'endpoint' | 'parameterTexts'> {
+  readonly traceId: string;
 }
 
-type LoggedCall = Pick<QueryCall, 'id' | 'endpoint' | 'parameterTexts'>;
+/** One attempt of a job. Throws MEMORY_REFUSED if it has found too little memory, and has freed all that it held. */
+type JobAttempt<Result> = (thread: QueryThread, memoryLimit: MemoryLimit) => Promise<Result>;
 
-// Delay before a worker is replaced: a worker that dies at once would probably die again.
-const respawnDelayMs = secondMs;
-/** A worker that is busy for this long needs help. A new one takes about as long to start. */
-const busyMsMax = 200;
-/** A worker that has not opened after this time waits for the compactor, which may be busy with a flush for minutes. */
-const openingMsMax = 2 * secondMs;
-const unneededMsMax = 5 * minuteMs;
-/** A node with less memory for all its queries can't spare a further worker for slow rules. */
-const queriesBytesForSlowRulesMin = 512 * mib;
+const refusals: Readonly<
+  Record<Exclude<JobRefusal['reason'], 'out-of-memory'>, ConstructorParameters<typeof ApiError>>
+> = {
+  'queue-full': ['unavailable', `QUERY_QUEUE_FULL: ${queriesWaitingMax} queries are already waiting; try again later`],
+  timeout: ['timeout', 'query timed out in query queue'],
+  cancelled: ['canceled', 'query was canceled in query queue'],
+  'no-worker': ['unavailable', 'QUERY_WORKERS_GONE: the query workers are being started again'],
+};
 
 export class QueryPool {
   readonly watched: WatchedQueries;
   readonly budget: QueryBudget;
-  readonly help = new HelpDispatch(() => this.#unusedCount);
+  readonly scheduler: Scheduler;
   readonly #options: QueryPoolOptions;
-  readonly #gate: QueryGate;
+  readonly #threads: QueryThreads;
   readonly #slowRules: SlowRules;
   readonly #reads: ReadService | undefined;
-  readonly #workers = new Set<QueryWorker>();
-  #nextWorkerId = 1;
-  #nextCallId = 1;
-  /** When further workers were last needed. Monotonic. */
-  #neededMs = 0;
-  #isClosed = false;
-  respawnsCount = 0;
+  /** Since the start. It is also the id of the last call. */
+  callsCount = 0;
   /** Parts of range queries that another worker has evaluated. */
   partsSharedCount = 0;
+  /** How often a worker has delivered rows to the query of another. */
+  helpsCount = 0;
   /** Reads of other members that a worker was lent to. */
   loansCount = 0;
 
   constructor(options: QueryPoolOptions) {
+    const { clock, log, residentBytes } = options;
+    const { memoryBytes, queriesActiveMax, queryWorkersMax, queryBudget } = options.start.memory;
     this.#options = options;
-    this.watched = new WatchedQueries(options.clock, options.log);
-    this.budget = new QueryBudget(options.clock, options.start.memory.queryBudget);
-    this.#gate = new QueryGate(options.clock, options.start.memory.queriesActiveMax);
-    this.#slowRules = new SlowRules(options.clock);
+    this.watched = new WatchedQueries(clock, log);
+    this.#slowRules = new SlowRules(clock);
     this.#reads = options.clusterReads && new ReadService(options.clusterReads);
+    this.budget = new QueryBudget(queryBudget);
+    this.scheduler = new Scheduler(
+      { memoryBytes, activeMax: queriesActiveMax, workersMax: queryWorkersMax, budget: queryBudget },
+      { clock, residentBytes, memory: this.budget, onWorker: ({ kind, worker }) => this.#threads[kind](worker) },
+    );
+    this.#threads = new QueryThreads({
+      ...options,
+      workers: this.budget.sharedBy(options.workers),
+      scheduler: this.scheduler,
+      reads: this.#reads,
+      listenerOf: (owner) => ({
+        countIdle: (wantedCount: number) => this.scheduler.countSpare(owner, wantedCount),
+        helpWanted: (wanted: HelpWanted) => this.#sendHelpers(owner, wanted),
+        evaluateSteps: (call: StepsCall) => this.#evaluateSteps(owner, call),
+        metadataOf: (asked: Parameters<QueryListener['metadataOf']>[0]) => options.ingester.call('metadataOf', asked),
+        ruleReports: options.ruleReports,
+        noteRead: options.noteRead,
+      }),
+    });
   }
 
   /** Starts the first worker. Calls wait for it. */
   start(): void {
-    if (!this.#isClosed) this.#spawn();
+    this.scheduler.tell({ kind: 'opened' });
   }
 
-  get activeCount(): number {
-    return this.#gate.activeCount + this.budget.turns.activeCount;
+  get respawnsCount(): number {
+    return this.#threads.deathsCount;
   }
 
-  /** Number of calls since the start. */
-  get callsCount(): number {
-    return this.#nextCallId - 1;
-  }
-
-  get waitingCount(): number {
-    return this.#gate.waitingCount + this.budget.turns.waitingCount;
-  }
-
-  #spawn(forRules?: RulePace): QueryWorker {
-    const { workers, start, ingester, compactor } = this.#options;
-    const id = this.#nextWorkerId++;
-    this.#neededMs = this.#options.clock.monotonicMs();
-    const [ingesterEnd, readerOfIngester] = workers.createChannel();
-    const [compactorEnd, readerOfCompactor] = workers.createChannel();
-    ingester.notify('connectReader', { readerId: id, channel: ingesterEnd }, [ingesterEnd]);
-    compactor.notify('connectReader', { readerId: id, channel: compactorEnd }, [compactorEnd]);
-    const [mainEnd, cluster] = this.#reads ? workers.createChannel() : [];
-    const [replicaEnd, replica] = this.#reads ? workers.createChannel() : [];
-    const channels = {
-      ingester: readerOfIngester,
-      compactor: readerOfCompactor,
-      ...(cluster && replica && { cluster, replica }),
-    };
-    const handle = this.budget.sharedBy(workers).spawn('query', start, channels);
-    const listener = {
-      countIdle: (wantedCount: number) => this.#idleBeside(worker, wantedCount).length,
-      helpWanted: (wanted: HelpWanted) => this.help.send(worker, wanted, this.#idleBeside(worker, wanted.count)),
-      evaluateSteps: (call: StepsCall) => this.#evaluateSteps(worker, call),
-      metadataOf: (asked: Parameters<QueryListener['metadataOf']>[0]) => ingester.call('metadataOf', asked),
-      ruleReports: this.#options.ruleReports,
-      noteRead: this.#options.noteRead,
-    } satisfies Record<keyof QueryListener, unknown>;
-    const peer = new RpcPeer<QueryHandlers>(handle.channel, listener);
-    const endReads = (mainEnd && this.#reads?.serve(mainEnd)) ?? ((): void => undefined);
-    const worker: QueryWorker = {
-      id,
-      handle,
-      peer,
-      replicaPeer: replicaEnd && new RpcPeer(replicaEnd),
-      isLent: false,
-      endReads,
-      isOpen: false,
-      spawnedMs: this.#neededMs,
-      forRules,
-      activeCount: 0,
-      rulesCounts: { quick: 0, slow: 0 },
-      answersCount: 0,
-      busySinceMs: 0,
-      onPause: [],
-      death: undefined,
-    };
-    this.#workers.add(worker);
-    const open = (): void => {
-      worker.isOpen = true;
-    };
-    peer.call('opened', undefined).then(open, reportIfBug); // if the worker dies first, its end is handled below
-    void handle.ended.then((reason) => this.#noteEnd(worker, reason));
-    if (this.#workers.size > 1) this.#endWhenIdle(worker);
-    return worker;
-  }
-
-  get #forClients(): QueryWorker[] {
-    return [...this.#workers].filter(({ forRules }) => !forRules);
-  }
-
-  #endWhenIdle(worker: QueryWorker): void {
-    const { clock } = this.#options;
-    const [oldest] = this.#forClients;
-    if (worker === oldest || !this.#workers.has(worker)) return;
-    const leftMs = this.#neededMs + unneededMsMax - clock.monotonicMs();
-    if (leftMs > 0 || worker.isLent || this.help.isHelping(worker) || worker.activeCount + worker.answersCount > 0)
-      return void clock.setTimer(Math.max(leftMs, secondMs), () => this.#endWhenIdle(worker));
-    this.#workers.delete(worker);
-    void worker.handle.terminate();
-  }
-
-  #noteEnd(worker: QueryWorker, reason: unknown): void {
-    const { log, clock, ingester, compactor } = this.#options;
-    worker.death ??= reason;
-    const wasIdle = !this.#workers.delete(worker);
-    worker.endReads();
-    for (const peer of [worker.peer, worker.replicaPeer])
-      peer?.close(
-        worker.death === undefined
-          ? 'this node is stopping; try another node, or try again later'
-          : `the query worker has ended: ${errorMessage(worker.death)}`,
-      );
-    if (this.#isClosed) return;
-    ingester.notify('disconnectReader', { readerId: worker.id });
-    compactor.notify('disconnectReader', { readerId: worker.id });
-    if (wasIdle) return;
-    const queriesLostCount = worker.activeCount + worker.answersCount;
-    log.error('query-worker-died', { workerId: worker.id, queriesLostCount, error: reason });
-    this.respawnsCount++;
-    clock.setTimer(respawnDelayMs, () => {
-      if (!this.#isClosed && this.#forClients.length === 0) this.#spawn();
-    });
+  /** Throws ApiError if the job is refused or its worker dies, and MEMORY_REFUSED after its last attempt. */
+  async #run<Result>(
+    job: Job,
+    logged: LoggedCall,
+    attempt: JobAttempt<Result>,
+    onSubmit?: (ticket: JobTicket) => void,
+  ): Promise<Result> {
+    let thread: QueryThread | undefined;
+    let memoryError: unknown;
+    const stuck = (): void => this.#options.log.error('query-worker-stuck', { workerId: thread?.id, ...logged });
+    const ticket = this.scheduler.submit(job, { stuck });
+    onSubmit?.(ticket);
+    try {
+      for (let decision = await ticket.decision; ; decision = await ticket.outOfMemory()) {
+        if (decision.kind === 'refuse')
+          throw decision.reason === 'out-of-memory' ? memoryError : new ApiError(...refusals[decision.reason]);
+        thread = this.#threads.get(decision.worker);
+        if (!thread) throw new ApiError(...refusals['no-worker']);
+        try {
+          return await attempt(thread, decision.memoryLimit);
+        } catch (error) {
+          if (!hasCode(error, 'MEMORY_REFUSED')) throw thread.death === undefined ? error : deathError(thread.death);
+          memoryError = error;
+        }
+      }
+    } finally {
+      ticket.end();
+    }
   }
 
   /**
@@ -238,274 +154,101 @@ export class QueryPool {
     user = '',
     readTexts = readParameterTexts,
   ): Promise<HttpAnswer> {
-    const id = this.#nextCallId++;
+    const { clock } = this.#options;
+    const id = ++this.callsCount;
     const progress = new QueryProgress();
-    const whenCancelled = Promise.withResolvers<void>();
+    let ticket: JobTicket | undefined;
     const cancel = (): void => {
       progress.cancel();
-      whenCancelled.resolve();
+      ticket?.cancel();
       this.#reads?.cancelCall(id);
+    };
+    const onSubmit = (given: JobTicket): void => {
+      ticket = given;
+      if (progress.isCancelled) ticket.cancel();
     };
     request.onDisconnect(cancel);
     try {
-      const receivedMs = this.#options.clock.nowMs();
-      const arrivedMs = this.#options.clock.monotonicMs();
+      const receivedMs = clock.nowMs();
+      const arrivedMs = clock.monotonicMs();
       const parameterTexts = await readTexts(request);
-      const query = { id, endpoint, request, user, parameterTexts, receivedMs, arrivedMs, progress, cancel };
-      return await this.watched.watch(query, () => this.#answer(query, whenCancelled.promise));
+      const waits = new QueryWaits(clock);
+      const query = { id, endpoint, request, user, parameterTexts, receivedMs, arrivedMs, progress, waits, cancel };
+      return await this.watched.watch(query, () => this.#answer(query, onSubmit));
     } catch (error) {
       return errorAnswer(toApiError(error));
     }
   }
 
-  async #answer(query: WatchedQuery, whenCancelled: Promise<void>): Promise<HttpAnswer> {
-    const { id, endpoint, request, user, parameterTexts, receivedMs, arrivedMs, progress } = query;
-    const { globals } = this.#options;
+  /** The answer is complete before its first byte is sent, so the job ends then, and a slow client keeps no slot. */
+  async #answer(query: WatchedQuery, onSubmit: (ticket: JobTicket) => void): Promise<HttpAnswer> {
+    const { id, endpoint, request, user, parameterTexts, receivedMs, arrivedMs, progress, waits } = query;
+    const { globals, clock, log } = this.#options;
     const federatedLabels = endpoint === 'federate' ? (await globals.federatedLabels()).pairs : undefined;
-    const waiting = request.span?.begin('wait');
     const tenants = tenantsOf(request);
-    const leave = await this.#gate.enter(whenCancelled, tenantsText(tenants));
-    waiting?.end();
-    const call = {
-      id,
-      endpoint,
-      user,
-      tenants,
-      permitted: request.permitted,
-      parameterTexts,
-      labelName: request.parameters['name'] ?? '',
-      startTimestampsHeader: request.header('x-prometheus-use-start-timestamps'),
-      acceptHeader: request.header('accept'),
-      federatedLabels,
-      subqueryStepMs: globals.subqueryStepMs,
-      // Answers of remote read are compressed already.
-      encoding: endpoint === 'remote_read' ? 'identity' : chooseEncoding(request.header('accept-encoding')),
-      receivedMs,
-      progress: progress.memory,
-    };
-    const run = async (hasTurn: boolean): Promise<HttpAnswer | 'crowded'> => {
-      const { shareBytesMax, queryBytesMax } = this.#options.start.memory.queryBudget;
-      const [oldest] = this.#forClients;
-      const worker = hasTurn && oldest && shareBytesMax < queryBytesMax ? oldest : this.#leastBusy();
-      const usual = worker === oldest ? 'all' : 'share';
-      const queuedMs = this.#options.clock.monotonicMs() - arrivedMs;
-      return this.#run(worker, { ...call, queuedMs, allowance: hasTurn ? 'turn' : usual }, request.span);
-    };
-    // The answer is complete before its first byte is sent, so a slow client does not keep the place of another query.
-    const first = await run(false).finally(leave);
-    if (first !== 'crowded') return first;
-    progress.reset();
-    const second = await this.budget.inTurn(tenantsText(tenants), whenCancelled, () => run(true));
-    assert(second !== 'crowded', 'a query is answered in its turn');
-    return second;
-  }
-
-  async #run(worker: QueryWorker, call: QueryCall, span: Span | undefined): Promise<HttpAnswer | 'crowded'> {
-    const traceId = span?.traceId ?? '';
-    const evaluation = span?.begin('evaluate', { worker: worker.id });
-    this.#reads?.trace(call.id, evaluation);
-    try {
-      const head = await this.#occupy(worker, call, traceId, worker.peer.call('answer', call));
-      if (head === 'crowded') return head;
-      if (head.errorText !== undefined) {
-        const { id, endpoint } = call;
-        const { status, errorText } = head;
-        this.#options.log.debug('query-failed', { id, traceId, endpoint, status, errorText });
+    const traceId = request.span?.traceId ?? '';
+    let waiting = request.span?.begin('wait');
+    const attempt: JobAttempt<HttpAnswer> = async (thread, memoryLimit) => {
+      waiting?.end();
+      waiting = undefined;
+      const evaluation = request.span?.begin('evaluate', { worker: thread.id });
+      this.#reads?.trace(id, evaluation);
+      try {
+        const head = await thread.peer.call('answer', {
+          id,
+          endpoint,
+          user,
+          tenants,
+          permitted: request.permitted,
+          parameterTexts,
+          labelName: request.parameters['name'] ?? '',
+          startTimestampsHeader: request.header('x-prometheus-use-start-timestamps'),
+          acceptHeader: request.header('accept'),
+          federatedLabels,
+          subqueryStepMs: globals.subqueryStepMs,
+          // Answers of remote read are compressed already.
+          encoding: endpoint === 'remote_read' ? 'identity' : chooseEncoding(request.header('accept-encoding')),
+          receivedMs,
+          queuedMs: clock.monotonicMs() - arrivedMs,
+          waitedMs: waits.noteSent(),
+          sentMs: clock.nowMs(),
+          memoryLimit,
+          progress: progress.memory,
+        });
+        const { status } = head;
+        if (head.errorText !== undefined)
+          log.debug('query-failed', { id, traceId, endpoint, status, errorText: head.errorText });
+        const headers = { 'content-type': 'application/json', vary: 'accept-encoding', ...head.headers };
+        return { status, headers, body: head.isLast ? head.chunk : this.#stream(thread, id, head.chunk) };
+      } catch (error) {
+        if (hasCode(error, 'MEMORY_REFUSED')) {
+          progress.reset();
+          waits.noteOutOfMemory();
+        }
+        throw error;
+      } finally {
+        this.#reads?.trace(id, undefined);
+        evaluation?.end();
       }
-      const headers = { 'content-type': 'application/json', vary: 'accept-encoding', ...head.headers };
-      const body = head.isLast ? head.chunk : this.#stream(worker, call.id, head.chunk);
-      return { status: head.status, headers, body };
-    } finally {
-      this.#reads?.trace(call.id, undefined);
-      evaluation?.end();
-    }
-  }
-
-  /** Evaluates queries of rules: at least the first. Throws if the node can't do that now. */
-  async evaluate(all: readonly TypedQuery[], tenant = defaultTenant): Promise<TypedResult[]> {
-    const { pace, queries } = this.#slowRules.firstOf(tenant, all);
-    const attempt = (): Promise<(TypedResult | 'slow')[]> =>
-      this.#gate.forRules(() => this.#evaluate(queries, tenant, pace), tenant, pace);
-    let answers: (TypedResult | 'slow')[];
-    try {
-      answers = await attempt().catch((error: unknown) => {
-        if (!hasCode(error, 'RULES_UNAVAILABLE')) throw error;
-        // Other queries hold the memory that a rule needs beyond the reserve.
-        return this.budget.inUrgentTurn(pace, tenant, attempt);
-      });
-    } catch (error) {
-      // One of them has taken all memory of its worker, or was stuck.
-      if (!(error instanceof ApiError) || error.type === 'unavailable') throw error;
-      if (queries.length > 1) return this.evaluate(queries.slice(0, 1), tenant);
-      if (pace === 'slow') return [{ error: error.message }];
-      // It may have been another query in that worker. If it was this one, it must not end the worker of quick rules again.
-      answers = ['slow'];
-    }
-    const slow = queries[answers.indexOf('slow')];
-    if (slow) this.#slowRules.note(tenant, slow);
-    const results = answers.filter((answer) => answer !== 'slow');
-    return results.length > 0 ? results : this.evaluate(all, tenant);
-  }
-
-  async #evaluate(queries: readonly TypedQuery[], tenant: string, pace: RulePace): Promise<(TypedResult | 'slow')[]> {
-    const call = {
-      id: this.#nextCallId++,
-      tenants: [tenant],
-      queries,
-      patienceMs: pace === 'quick' ? quickMsMax : undefined,
-      queuedMs: 0,
-      subqueryStepMs: this.#options.globals.subqueryStepMs,
     };
-    const usual = this.#leastBusy();
-    if (!this.#ofRules(pace) && usual.activeCount > usual.rulesCounts[pace]) await this.#pausesSoon(usual);
-    const best = this.#bestForRules(pace);
-    const worker = best.isOpen || !best.forRules ? best : await this.#firstToRespond(best);
-    const logged = { id: call.id, endpoint: 'rules', parameterTexts: queries.map(({ text }) => text) } as const;
-    worker.rulesCounts[pace]++;
-    try {
-      return await this.#occupy(worker, logged, '', worker.peer.call('evaluate', call));
-    } finally {
-      worker.rulesCounts[pace]--;
-    }
-  }
-
-  usageReport(order: ReportOrder): Promise<UsagePage> {
-    return this.#onOldest(order.tenants, ({ peer }, id) => peer.call('usageReport', { id, order }));
-  }
-
-  metricNames(tenants: Tenants): Promise<string[]> {
-    return this.#onOldest(tenants, ({ peer }, id) => peer.call('metricNames', { id, tenants }));
-  }
-
-  /** Takes the place of a query. The oldest worker stays, and with it what it has worked out. */
-  async #onOldest<Answer>(
-    tenants: Tenants,
-    ask: (worker: QueryWorker, id: number) => Promise<Answer>,
-  ): Promise<Answer> {
-    const leave = await this.#gate.enter(new Promise(() => {}), tenantsText(tenants));
-    try {
-      const [id, worker] = [this.#nextCallId++, this.#forClients[0] ?? this.#leastBusy()];
-      return await this.#occupy(worker, { id, endpoint: 'cardinality', parameterTexts: [] }, '', ask(worker, id));
-    } finally {
-      leave();
-    }
-  }
-
-  /** A worker that is starting, or else one of those for clients, if the start takes too long. */
-  async #firstToRespond(starting: QueryWorker): Promise<QueryWorker> {
-    const { clock } = this.#options;
-    const opened = whenResponding(starting);
-    const inTime = await waitAtMost(
-      clock,
-      Math.max(0, starting.spawnedMs + openingMsMax - clock.monotonicMs()),
-      opened,
+    return this.#run(
+      { kind: 'query', tenant: tenantsText(tenants) },
+      { id, traceId, endpoint, parameterTexts },
+      attempt,
+      onSubmit,
     );
-    return inTime ?? Promise.race([opened, whenResponding(this.#leastBusy())]);
-  }
-
-  #ofRules(pace: RulePace): QueryWorker | undefined {
-    return [...this.#workers].find(({ forRules }) => forRules === pace);
-  }
-
-  /** Resolves when a busy worker has ended all its calls, or with false when it has been busy for too long. */
-  async #pausesSoon({ busySinceMs, onPause }: QueryWorker): Promise<boolean> {
-    const { clock } = this.#options;
-    const leftMs = busySinceMs + busyMsMax - clock.monotonicMs();
-    if (leftMs <= 0) return false;
-    return (
-      (await waitAtMost(clock, leftMs, new Promise<true>((resolve) => onPause.push(() => resolve(true))))) ?? false
-    );
-  }
-
-  /** A worker finishes one query before it begins the next. So rules get a further one when others keep all workers busy. */
-  #bestForRules(pace: RulePace): QueryWorker {
-    const usual = this.#leastBusy();
-    const own = this.#ofRules(pace);
-    // Between two large queries that take turns, their worker only looks idle.
-    const hasOthers = usual.activeCount > usual.rulesCounts[pace] || this.budget.turns.waitingCount > 0;
-    if (own) return hasOthers || own.activeCount <= usual.activeCount ? own : usual;
-    const { bytesMax } = this.#options.start.memory.queryBudget;
-    const hasRoom = pace === 'quick' || bytesMax >= queriesBytesForSlowRulesMin;
-    return hasOthers && hasRoom && !this.#isClosed ? this.#spawn(pace) : usual;
-  }
-
-  /** Idle workers that could help. If they and the starting ones are fewer than `wantedCount`, this starts more for later calls. */
-  #idleBeside(worker: QueryWorker, wantedCount = 1): QueryWorker[] {
-    this.#neededMs = this.#options.clock.monotonicMs();
-    if (this.waitingCount > 0) return [];
-    const unused = this.#forClients.filter((each) => each !== worker && !each.isLent && each.activeCount === 0);
-    for (let count = unused.length; count < wantedCount && this.#hasRoom; count++) this.#spawn();
-    return unused.filter(({ isOpen }) => isOpen);
-  }
-
-  /** Workers for rules need a processor too. */
-  get #unusedCount(): number {
-    const busyCount = [...this.#workers].filter(({ activeCount, isLent }) => activeCount > 0 || isLent).length;
-    return this.#options.start.memory.queryWorkersMax - busyCount;
-  }
-
-  /** An idle worker for one read of another member, if there is one. The oldest always stays with this node's queries. */
-  lend(): LentWorker | undefined {
-    const [oldest] = this.#forClients;
-    const worker = oldest && this.#idleBeside(oldest).find(({ answersCount }) => answersCount === 0);
-    if (!worker?.replicaPeer) return undefined;
-    worker.isLent = true;
-    this.help.makeWayFor(worker);
-    this.loansCount++;
-    return { peer: worker.replicaPeer, giveBack: () => (worker.isLent = false) };
-  }
-
-  async #evaluateSteps(worker: QueryWorker, call: StepsCall): Promise<Transferred<StepsMessage> | undefined> {
-    const [helper] = this.#idleBeside(worker);
-    if (!helper) return undefined;
-    try {
-      const message = await this.#occupy(helper, call, '', helper.peer.call('evaluateSteps', call));
-      this.partsSharedCount++;
-      return transferSteps(message);
-    } catch (error) {
-      reportIfBug(error);
-      // The worker that asked evaluates these steps itself, and reports the error if it happens again.
-      return undefined;
-    }
-  }
-
-  /**
-   * Counts the worker as busy until `answer` settles, and replaces it if that takes too long. A query checks its deadline
-   * after every batch, so one that misses it is stuck.
-   */
-  async #occupy<Answer>(
-    worker: QueryWorker,
-    call: LoggedCall,
-    traceId: string,
-    answer: Promise<Answer>,
-  ): Promise<Answer> {
-    const { clock } = this.#options;
-    if (worker.activeCount++ === 0) worker.busySinceMs = clock.monotonicMs();
-    this.help.makeWayFor(worker);
-    const stuck = clock.setTimer(queryTimeoutMs + queryStuckMs, () => this.#endStuck(worker, call, traceId));
-    try {
-      return await answer;
-    } catch (error) {
-      throw worker.death === undefined ? error : deathError(worker.death);
-    } finally {
-      if (clock.monotonicMs() - worker.busySinceMs >= busyMsMax) this.#neededMs = clock.monotonicMs();
-      if (--worker.activeCount === 0) for (const tell of worker.onPause.splice(0)) tell();
-      stuck.cancel();
-    }
-  }
-
-  #endStuck(worker: QueryWorker, { id, endpoint, parameterTexts }: LoggedCall, traceId: string): void {
-    this.#options.log.error('query-worker-stuck', { workerId: worker.id, id, traceId, endpoint, parameterTexts });
-    worker.death = new ApiError('timeout', 'query timed out in expression evaluation');
-    void worker.handle.terminate();
   }
 
   /** Requests the next chunk from the worker while the client is still reading the current one. */
-  async *#stream(worker: QueryWorker, id: number, first: Uint8Array<ArrayBuffer>): AsyncGenerator<Uint8Array> {
+  async *#stream(
+    { id: worker, peer }: QueryThread,
+    id: number,
+    first: Uint8Array<ArrayBuffer>,
+  ): AsyncGenerator<Uint8Array> {
     let isDone = false;
-    worker.answersCount++;
+    this.scheduler.tell({ kind: 'answer-began', worker });
     const pull = (): Promise<AnswerChunk> => {
-      const pulled = worker.peer.call('next', { id });
+      const pulled = peer.call('next', { id });
       // Prevents an unhandled rejection if the client has disconnected.
       pulled.catch(reportIfBug);
       return pulled;
@@ -520,56 +263,97 @@ export class QueryPool {
         yield chunk;
       }
     } finally {
-      if (!isDone) worker.peer.notify('drop', { id });
-      worker.answersCount--;
+      if (!isDone) peer.notify('drop', { id });
+      this.scheduler.tell({ kind: 'answer-ended', worker });
     }
   }
 
-  #leastBusy(): QueryWorker {
-    let chosen: QueryWorker | undefined;
-    for (const worker of this.#forClients) {
-      // The oldest is lent only if an older one has died meanwhile.
-      if (chosen && worker.isLent) continue;
-      const isBetter = chosen?.isOpen === worker.isOpen ? worker.activeCount < chosen.activeCount : worker.isOpen;
-      if (chosen === undefined || isBetter) chosen = worker;
+  /** Evaluates queries of rules: at least the first. Throws if the node can't do that now. */
+  async evaluate(all: readonly TypedQuery[], tenant = defaultTenant): Promise<TypedResult[]> {
+    const { kind, queries } = this.#slowRules.firstOf(tenant, all);
+    const id = ++this.callsCount;
+    const logged = { id, traceId: '', endpoint: 'rules', parameterTexts: queries.map(({ text }) => text) } as const;
+    const call = {
+      id,
+      tenants: [tenant],
+      queries,
+      patienceMs: kind === 'quick-rule' ? quickMsMax : undefined,
+      queuedMs: 0,
+    };
+    let answers: (TypedResult | 'slow')[];
+    try {
+      answers = await this.#run({ kind, tenant }, logged, ({ peer }, memoryLimit) =>
+        peer.call('evaluate', { ...call, memoryLimit, subqueryStepMs: this.#options.globals.subqueryStepMs }),
+      );
+    } catch (error) {
+      if (hasCode(error, 'MEMORY_REFUSED'))
+        throw new TimbalaError('RULES_UNAVAILABLE', errorText(error), { cause: error });
+      if (!(error instanceof ApiError) || error.type === 'unavailable') throw error;
+      // One of them has taken all memory of its worker, or was stuck.
+      if (queries.length > 1) return this.evaluate(queries.slice(0, 1), tenant);
+      if (kind === 'slow-rule') return [{ error: error.message }];
+      // It may have been another query in that worker. If it was this one, it must not end the worker of quick rules again.
+      answers = ['slow'];
     }
-    // The new worker will be too late for this call, but it helps later ones.
-    if (chosen && chosen.activeCount > 0 && this.#hasRoom)
-      void this.#pausesSoon(chosen).then((hasPaused) => hasPaused || this.#spawnIfRoom());
-    if (!chosen) throw new ApiError('unavailable', 'QUERY_WORKERS_GONE: the query workers are being started again');
-    return chosen;
+    const slow = queries[answers.indexOf('slow')];
+    if (slow) this.#slowRules.note(tenant, slow);
+    const results = answers.filter((answer) => answer !== 'slow');
+    return results.length > 0 ? results : this.evaluate(all, tenant);
   }
 
-  get #hasRoom(): boolean {
-    return !this.#isClosed && this.#forClients.length < this.#options.start.memory.queryWorkersMax;
+  usageReport(order: ReportOrder): Promise<UsagePage> {
+    return this.#report(order.tenants, ({ peer }, id) => peer.call('usageReport', { id, order }));
   }
 
-  #spawnIfRoom(): void {
-    if (this.#hasRoom) this.#spawn();
+  metricNames(tenants: Tenants): Promise<string[]> {
+    return this.#report(tenants, ({ peer }, id) => peer.call('metricNames', { id, tenants }));
   }
 
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    await Promise.all([...this.#workers].map(({ handle }) => handle.terminate()));
+  #report<Answer>(tenants: Tenants, ask: (thread: QueryThread, id: number) => Promise<Answer>): Promise<Answer> {
+    const id = ++this.callsCount;
+    const logged = { id, traceId: '', endpoint: 'cardinality', parameterTexts: [] } as const;
+    return this.#run({ kind: 'report', tenant: tenantsText(tenants) }, logged, (thread) => ask(thread, id));
   }
-}
 
-/** Also resolves if the worker has ended. The next call then fails with the reason. */
-async function whenResponding(worker: QueryWorker): Promise<QueryWorker> {
-  await worker.peer.call('opened', undefined).catch(reportIfBug);
-  return worker;
-}
-
-/**
- * The error for the client of a query whose worker has died. If the worker ran out of heap, the query was the cause.
- */
-function deathError(death: unknown): ApiError {
-  if (death instanceof ApiError) return death;
-  const code = typeof death === 'object' && death !== null && 'code' in death ? death.code : undefined;
-  if (code === 'ERR_WORKER_OUT_OF_MEMORY') {
-    const message =
-      "QUERY_TOO_MUCH_MEMORY: a query took all memory of its worker; narrow the query's selectors or its range";
-    return new ApiError('execution', message);
+  /** The channel of a worker in which the scheduler has started a read of another member. Undefined if it has just died. */
+  lentPeer(worker: WorkerId): RpcPeer<ReaderMethods> | undefined {
+    this.loansCount++;
+    return this.#threads.get(worker)?.replicaPeer;
   }
-  return new ApiError('unavailable', `QUERY_WORKER_DIED: ${errorMessage(death)}`);
+
+  async #evaluateSteps(owner: WorkerId, call: StepsCall): Promise<Transferred<StepsMessage> | undefined> {
+    const { id, endpoint, parameterTexts } = call;
+    try {
+      const message = await this.#run(
+        { kind: 'steps', owner },
+        { id, traceId: '', endpoint, parameterTexts },
+        ({ peer }, memoryLimit) => peer.call('evaluateSteps', { ...call, memoryLimit }),
+      );
+      this.partsSharedCount++;
+      return transferSteps(message);
+    } catch (error) {
+      // The worker that asked evaluates these steps itself, and reports the error if it happens again.
+      return reportIfBug(error);
+    }
+  }
+
+  #sendHelpers(owner: WorkerId, { count, ...call }: HelpWanted): void {
+    const send = async (): Promise<void> => {
+      const recall = new QueryProgress();
+      const ticket = this.scheduler.submit(
+        { kind: 'rows', owner, wantedCount: count },
+        { recall: () => recall.cancel() },
+      );
+      const decision = await ticket.decision;
+      const thread = decision.kind === 'start' ? this.#threads.get(decision.worker) : undefined;
+      // The query does not depend on a helper, so its failure concerns nobody.
+      if (await thread?.peer.call('help', { ...call, recall: recall.memory }).catch(reportIfBug)) this.helpsCount++;
+      ticket.end();
+    };
+    for (let i = 0; i < count; i++) void send();
+  }
+
+  close(): Promise<void> {
+    return this.#threads.close();
+  }
 }

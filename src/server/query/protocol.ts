@@ -1,19 +1,14 @@
 // The messages between the main thread and a query worker. The worker answers a call with the first chunk, once the
 // query can no longer fail. The main thread pulls further chunks one by one, so that it holds only one or two chunks
 // for a slow client.
-import type { GatheredReports, QueryEndpoint, UsagePage } from '../../api/index.ts';
+import type { GatheredReports, QueryEndpoint, UsagePage, WaitTimes } from '../../api/index.ts';
 import type { Permitted, Tenants } from '../../model/index.ts';
 import type { EvaluatedSteps, TimeRange } from '../../promql/index.ts';
+import type { MemoryLimit } from '../../scheduler/index.ts';
 import type { MetadataPage } from '../../storage/index.ts';
 import type { NotedRead, ReportOrder } from '../usage/index.ts';
 import type { ContentEncoding } from './answer-encoder.ts';
 import type { TypedQuery, TypedResult } from './typed-query.ts';
-
-/**
- * How much of the free memory a query may take. `share`: `shareBytesMax` of the plan. `all`: what no waiting query has claimed.
- * `turn`: it has waited, and the claim is its own.
- */
-export type Allowance = 'share' | 'all' | 'turn';
 
 export interface QueryCall {
   readonly id: number;
@@ -35,7 +30,10 @@ export interface QueryCall {
   readonly encoding: ContentEncoding;
   readonly receivedMs: number;
   readonly queuedMs: number;
-  readonly allowance: Allowance;
+  /** Until the main thread has sent the call, at the wall clock time `sentMs`. */
+  readonly waitedMs: WaitTimes;
+  readonly sentMs: number;
+  readonly memoryLimit: MemoryLimit;
   /** Memory of a QueryProgress. */
   readonly progress: SharedArrayBuffer;
 }
@@ -89,7 +87,7 @@ export interface HelpCall extends Omit<HelpWanted, 'count'> {
   readonly recall: SharedArrayBuffer;
 }
 
-export interface TypedCall extends Pick<QueryCall, 'id' | 'tenants' | 'queuedMs' | 'subqueryStepMs'> {
+export interface TypedCall extends Pick<QueryCall, 'id' | 'tenants' | 'queuedMs' | 'subqueryStepMs' | 'memoryLimit'> {
   readonly queries: readonly TypedQuery[];
   /** A query that has computed for this long is given up. Undefined: none is. */
   readonly patienceMs: number | undefined;
@@ -102,14 +100,14 @@ export type QueryHandlers = {
    * merge.
    */
   readonly opened: () => void;
-  /** `crowded`: the query has got too little memory, holds none any more, and should be repeated in its turn. */
-  readonly answer: (call: QueryCall) => Promise<AnswerHead | 'crowded'>;
+  /** Throws MEMORY_REFUSED if the query can be retried. With the limit `reserved`, too little memory is its answer. */
+  readonly answer: (call: QueryCall) => Promise<AnswerHead>;
   readonly next: (argument: { readonly id: number }) => AnswerChunk;
   readonly drop: (argument: { readonly id: number }) => void;
   readonly evaluateSteps: (call: StepsCall) => Promise<StepsMessage>;
   /** Resolves to the number of batches that the worker has delivered. */
   readonly help: (call: HelpCall) => Promise<number>;
-  /** Answers at least the first query; `slow` ends the list. Throws RULES_UNAVAILABLE, and READ_INCOMPLETE in a minority. */
+  /** Answers at least the first query; `slow` ends the list. Throws MEMORY_REFUSED, and READ_INCOMPLETE in a minority. */
   readonly evaluate: (call: TypedCall) => Promise<(TypedResult | 'slow')[]>;
   readonly usageReport: (call: { readonly id: number; readonly order: ReportOrder }) => Promise<UsagePage>;
   /** Of all times, and of the whole cluster. Throws READ_INCOMPLETE if some may be missing. */

@@ -2,7 +2,7 @@
 // from the worker of all other rules. An expression is forgotten after a while, because the flood that made it slow may have ended.
 import { hashText, minuteMs, secondMs } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
-import type { RulePace } from './gate.ts';
+import type { RuleKind } from '../../scheduler/index.ts';
 import type { TypedQuery } from './typed-query.ts';
 
 /** An expression is slow if it computes for longer than this. It then begins again elsewhere. */
@@ -25,14 +25,14 @@ export class SlowRules {
     this.#notedMs.set(keyOf(tenant, query), this.#clock.monotonicMs());
   }
 
-  /** The first queries, as far as they have the same pace. */
-  firstOf(tenant: string, all: readonly TypedQuery[]): { pace: RulePace; queries: readonly TypedQuery[] } {
+  /** The first queries, as far as they are of one kind. */
+  firstOf(tenant: string, all: readonly TypedQuery[]): { kind: RuleKind; queries: readonly TypedQuery[] } {
     for (const [key, notedMs] of this.#notedMs) {
       if (this.#clock.monotonicMs() - notedMs < keptMs) break;
       this.#notedMs.delete(key);
     }
     const areSlow = all.map((query) => this.#notedMs.size > 0 && this.#notedMs.has(keyOf(tenant, query)));
     const end = areSlow.indexOf(!areSlow[0]);
-    return { pace: areSlow[0] ? 'slow' : 'quick', queries: end < 0 ? all : all.slice(0, end) };
+    return { kind: areSlow[0] ? 'slow-rule' : 'quick-rule', queries: end < 0 ? all : all.slice(0, end) };
   }
 }

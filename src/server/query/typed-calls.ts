@@ -39,7 +39,7 @@ export interface TypedCallsHost {
 
 type Outcome = TypedResult | 'slow';
 
-/** After this time, a call begins no further query, so that others get their turn. United reads do not count. */
+/** After this time, a call begins no further query, so that other jobs can run. United reads do not count. */
 const callMs = secondMs;
 /** The same for the size of its results, because the rules worker counts them only when they have arrived. */
 const callBytes = 2 * mib;
@@ -97,7 +97,7 @@ export class TypedCalls {
       return results;
     } catch (error) {
       // It may have lacked the memory that the batch holds.
-      if (batch && hasCode(error, 'RULES_UNAVAILABLE')) this.#keepApart(call);
+      if (batch && hasCode(error, 'MEMORY_REFUSED')) this.#keepApart(call);
       throw error;
     } finally {
       batch?.close();
@@ -202,7 +202,7 @@ export class TypedCalls {
       const { type, message } = toApiError(error);
       if (type === 'canceled') return 'slow';
       // Not a fault of the rule: another attempt may succeed.
-      if (control.wasCrowded) throw new TimbalaError('RULES_UNAVAILABLE', message, { cause: error });
+      if (control.wasRefused) throw new TimbalaError('MEMORY_REFUSED', message, { cause: error });
       if (!['bad_data', 'execution', 'timeout'].includes(type)) throw error;
       return { error: message };
     } finally {

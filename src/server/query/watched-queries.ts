@@ -11,12 +11,14 @@ import {
   summarizeSender,
   tenantsOf,
   type TopQueries,
+  waitSeconds,
 } from '../../api/index.ts';
 import { secondMs } from '../../base/index.ts';
 import { defaultTenants, hasAllTenants, type Tenants } from '../../model/index.ts';
 import type { Clock, HttpAnswer, HttpRequest, Log } from '../../ports/index.ts';
 import type { QueryProgress } from './progress.ts';
 import { SlowQueries } from './slow-queries.ts';
+import type { QueryWaits } from './waits.ts';
 
 /** More queries may wait, but a longer list helps nobody. */
 const listedMax = 100;
@@ -32,6 +34,7 @@ export interface WatchedQuery {
   /** Monotonic time. */
   readonly arrivedMs: number;
   readonly progress: QueryProgress;
+  readonly waits: QueryWaits;
   /** Cancels the query as if its client had disconnected. */
   cancel(): void;
 }
@@ -115,7 +118,7 @@ export class WatchedQueries implements QueryActivity {
   }
 
   #describe(id: string, query: WatchedQuery): ActiveQuery {
-    const { request, user, endpoint, parameterTexts, receivedMs, arrivedMs, progress } = query;
+    const { request, user, endpoint, parameterTexts, receivedMs, arrivedMs, progress, waits } = query;
     const { subject, times } = summarizeQuery(endpoint, request.parameters['name'] ?? '', parameterTexts);
     const evaluationMs = this.#evaluationMs(query);
     const state = progress.startMs === undefined ? 'waiting' : 'running';
@@ -126,6 +129,8 @@ export class WatchedQueries implements QueryActivity {
       params: { ...subject.params, ...times },
       startTime: new Date(receivedMs).toISOString(),
       execQueueTime: Math.max(0, Math.round(this.#clock.monotonicMs() - arrivedMs - evaluationMs)) / secondMs,
+      ...(state === 'waiting' && { waitingFor: waits.reason }),
+      waitTime: waitSeconds(waits.timesMs(evaluationMs)),
       evalTotalTime: evaluationMs / secondMs,
       samplesRead: progress.samplesRead,
       httpRequest: summarizeSender(request, user),

@@ -3,7 +3,8 @@
 import type { NodeStatusPage, OptionStatus } from '../../api/index.ts';
 import { withoutPassword } from '../../base/index.ts';
 import type { IngesterStatus } from '../../storage/index.ts';
-import { formsBytesMax, queriesWaitingMax, queryTimeoutMs, writeBodyBytesMax, writeQueueBytesMax } from '../bounds.ts';
+import { queriesWaitingMax, queryTimeoutMs } from '../../scheduler/index.ts';
+import { formsBytesMax, writeBodyBytesMax, writeQueueBytesMax } from '../bounds.ts';
 import type { MemoryPlan } from '../memory-plan.ts';
 import { environmentName, type OptionName, optionNames, options } from '../options.ts';
 

@@ -7,6 +7,7 @@ import { FailureNotice } from '../../parts/notice.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { AskedQueryText } from './asked-query.tsx';
 import { EndButton } from './end-button.tsx';
+import { type WaitSeconds, waitedText, waitWords } from '../../parts/waits.ts';
 import { type AskedQuery, expressionOf, type QuerySender, timeText } from './query-texts.ts';
 import { type SteadyRow, steadyRows } from './steady-rows.ts';
 
@@ -16,6 +17,9 @@ interface ActiveQuery extends AskedQuery, SteadyRow {
   readonly state: 'waiting' | 'running' | 'ending';
   readonly startTime: string;
   readonly execQueueTime: number;
+  readonly waitingFor?: keyof WaitSeconds;
+  /** Behind a load balancer, an older member may answer without it. */
+  readonly waitTime?: WaitSeconds;
   readonly evalTotalTime: number;
   readonly samplesRead: number;
   readonly httpRequest: QuerySender;
@@ -95,8 +99,12 @@ const columnsWith = (end: (query: ActiveQuery) => Promise<void>): readonly Colum
   },
   {
     title: 'Time',
-    cell: ({ state, evalTotalTime, execQueueTime }) =>
-      state === 'waiting' ? `waits ${timeText(execQueueTime)}` : timeText(evalTotalTime),
+    cell: ({ state, evalTotalTime, execQueueTime, waitingFor, waitTime }) => (
+      <>
+        {state === 'waiting' ? `waits ${timeText(execQueueTime)}` : timeText(evalTotalTime)}
+        <div class="quiet-text">{waitingFor ? `for ${waitWords[waitingFor]}` : waitedText(waitTime, timeText)}</div>
+      </>
+    ),
     isNumber: true,
   },
   {

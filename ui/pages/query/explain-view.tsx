@@ -9,6 +9,7 @@ import { user } from '../../base/user.ts';
 import { FailureNotice } from '../../parts/notice.tsx';
 import { badgeOf } from '../../parts/results/runs.ts';
 import { SeriesName } from '../../parts/series-name.tsx';
+import { type WaitSeconds, waitedText } from '../../parts/waits.ts';
 import { barOf, Way } from '../../parts/way.tsx';
 import type { Span } from '../../parts/way-rows.ts';
 import { type Pairing, type Part, partRows, type Read, readSentence, type Unmatched } from './explained.ts';
@@ -21,6 +22,7 @@ interface Explained {
   readonly parts: readonly Part[];
   /** Until the series were found. */
   readonly selectTime: number;
+  readonly waitTime?: WaitSeconds;
   /** A single node has none. */
   readonly reads: readonly Read[];
   readonly spans: readonly Span[];
@@ -77,10 +79,11 @@ export default function ExplainView({ state: { expressions, rangeS, endMs, stepS
 }
 
 function Explanation({ explained }: { readonly explained: Explained }) {
-  const { badge, expression, failure, parts, selectTime, reads, spans } = explained;
+  const { badge, expression, failure, parts, selectTime, waitTime, reads, spans } = explained;
   if (failure) return <FailureNotice failure={failure} />;
   const rows = partRows(parts);
   const longestS = Math.max(0, ...parts.map(({ totalTime }) => totalTime));
+  const waited = waitedText(waitTime, (seconds) => shortNumber(seconds, 'seconds', 3));
   return (
     <div class="explanation">
       {badge && (
@@ -88,6 +91,7 @@ function Explanation({ explained }: { readonly explained: Explained }) {
           <span class="badge">{badge}</span> <code>{expression}</code>
         </h2>
       )}
+      {waited && <p>{`The query ${waited}.`}</p>}
       <p>{`The series were found in ${shortNumber(selectTime, 'seconds', 3)}. The time of each part includes those below it.`}</p>
       {rows.length === 0 ? (
         <p class="result-empty">This expression reads no series.</p>

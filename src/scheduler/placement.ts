@@ -1,0 +1,114 @@
+// In which worker a job runs, once it has its slot.
+import { mib, secondMs } from '../base/index.ts';
+import type { Job, RuleKind, WorkerId } from './jobs.ts';
+import { type DecisionDraft, runningIn, type ScheduledJob, type SchedulerState, type WorkerState } from './state.ts';
+import {
+  busyMsMax,
+  clientWorkers,
+  isIdle,
+  isLent,
+  loadOf,
+  makesBusy,
+  spareBeside,
+  startWorker,
+  wantWorkers,
+} from './workers.ts';
+
+/** Small reads are cheapest in one thread, which has their code and series at hand. Beside work of this age, they go elsewhere. */
+const heavyReplicaMs = 100;
+/** A worker for rules that has not opened after this time probably waits for a flush. */
+const openingMsMax = 2 * secondMs;
+/** A node with less memory for all its queries can't spare a worker for slow rules. */
+const budgetForSlowRulesMin = 512 * mib;
+
+/** Undefined: the job is refused. A job that waits is placed again after each event, and at `waitUntilMs`. */
+export type JobPlacement = WorkerState | 'replica' | { readonly waitUntilMs: number } | undefined;
+
+export function placementOf(draft: DecisionDraft, { job, stage, refusedMs }: ScheduledJob): JobPlacement {
+  const { state } = draft;
+  const [first] = clientWorkers(state);
+  const isRetry = refusedMs !== undefined;
+  switch (job.kind) {
+    case 'report':
+      // The first worker stays, and with it what it has worked out.
+      return first;
+    case 'query': {
+      const { shareBytesMax, queryBytesMax } = state.limits.budget;
+      return isRetry && shareBytesMax < queryBytesMax ? first : leastBusy(state, true);
+    }
+    case 'quick-rule':
+    case 'slow-rule': {
+      const usual = leastBusy(state, stage.name !== 'worker');
+      return usual && placementOfRule(draft, job.kind, usual);
+    }
+    case 'read': {
+      const mayBorrow = first && !isRetry && job.replicaBusyMs >= heavyReplicaMs;
+      const spare = mayBorrow ? openSpares(draft, first.id, 1) : [];
+      return spare.find(({ answersCount }) => answersCount === 0) ?? 'replica';
+    }
+    case 'steps':
+      return openSpares(draft, job.owner, 1)[0];
+    case 'rows':
+      return placementOfRows(draft, job);
+  }
+}
+
+/** Among workers for clients: an open one before one that starts, then the fewest jobs, then the oldest. `isNew`: it counts the job. */
+function leastBusy(state: SchedulerState, isNew: boolean): WorkerState | undefined {
+  // The first worker is lent only if an older one has died meanwhile.
+  const [first, ...further] = clientWorkers(state);
+  if (!first) return undefined;
+  const isBetter = (a: WorkerState, b: WorkerState): boolean =>
+    a.isOpen === b.isOpen ? loadOf(state, a) < loadOf(state, b) : a.isOpen;
+  const chosen = further.reduce((best, each) => (!isLent(state, each) && isBetter(each, best) ? each : best), first);
+  if (isNew && loadOf(state, chosen) > 0) chosen.delayedCount++;
+  return chosen;
+}
+
+function openSpares(draft: DecisionDraft, owner: WorkerId, wantedCount: number): WorkerState[] {
+  wantWorkers(draft, owner, wantedCount);
+  return spareBeside(draft.state, owner).filter(({ isOpen }) => isOpen);
+}
+
+/** A worker finishes one job before it begins the next. So a kind of rule gets a worker of its own if other kinds keep `usual` busy. */
+function placementOfRule(draft: DecisionDraft, kind: RuleKind, usual: WorkerState): JobPlacement {
+  const { state, event, facts, actions } = draft;
+  const ownWorker = (): WorkerState | undefined => state.workers.find(({ serves }) => serves === kind);
+  const hasOtherKinds = runningIn(state, usual.id).some((each) => makesBusy(each) && each.job.kind !== kind);
+  // Between two retries of large queries, their worker only looks idle.
+  const hasQueuedRetry = state.jobs.some(
+    ({ job, stage, refusedMs }) => job.kind === 'query' && stage.name === 'queued' && refusedMs !== undefined,
+  );
+  const isContended = hasOtherKinds || hasQueuedRetry;
+  if (!ownWorker()) {
+    const pauseByMs = usual.sinceMs + busyMsMax;
+    if (hasOtherKinds && facts.nowMs < pauseByMs) return { waitUntilMs: pauseByMs };
+    const hasMemory = kind === 'quick-rule' || state.limits.budget.bytesMax >= budgetForSlowRulesMin;
+    if (isContended && hasMemory) startWorker(draft, kind);
+  }
+  const own = ownWorker();
+  if (!own || (!isContended && loadOf(state, usual) < loadOf(state, own))) return usual;
+  if (own.isOpen) return own;
+  if (facts.nowMs < own.startedMs + openingMsMax) return { waitUntilMs: own.startedMs + openingMsMax };
+  // The rule now takes the worker that responds first. A busy one responds between two jobs.
+  if (event.kind === 'responded' && event.worker === usual.id) return usual;
+  if (!usual.isPinged) actions.push({ kind: 'ping', worker: usual.id });
+  usual.isPinged = true;
+  return { waitUntilMs: Infinity };
+}
+
+/** The processors for queries that no busy or lent worker needs. Workers for rules need one too. */
+export const spareProcessorsOf = (state: SchedulerState): number =>
+  state.limits.workersMax - state.workers.filter((worker) => !isIdle(state, worker)).length;
+
+export const helpersOf = ({ jobs }: SchedulerState): ScheduledJob[] =>
+  jobs.filter(({ job, stage }) => job.kind === 'rows' && stage.name === 'running' && !stage.isRecalled);
+
+function placementOfRows(draft: DecisionDraft, { owner, wantedCount }: Extract<Job, { kind: 'rows' }>): JobPlacement {
+  const { state } = draft;
+  const spare = openSpares(draft, owner, wantedCount);
+  const helpers = helpersOf(state);
+  const ownCount = helpers.filter(({ job }) => job.kind === 'rows' && job.owner === owner).length;
+  if (ownCount >= wantedCount || helpers.length >= spareProcessorsOf(state)) return undefined;
+  return spare.find(({ id }) => runningIn(state, id).length === 0);
+}

@@ -1,0 +1,106 @@
+// Slots and helpers, job by job. Where jobs run and when workers start is tested with the pool, and memory with the ledger.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as settle } from 'node:timers/promises';
+import { SimClock } from '../../sim/clock.ts';
+import { schedulerOver } from '../../test/fixtures/server/scheduler.ts';
+import { gib } from '../base/index.ts';
+import { planMemory } from '../server/memory-plan.ts';
+import { type Job, queriesWaitingMax } from './jobs.ts';
+
+function stage(limits: Parameters<typeof schedulerOver>[2]) {
+  const clock = new SimClock(0);
+  const { scheduler } = schedulerOver(clock, planMemory(16 * gib, 2).queryBudget, limits);
+  const started: ReturnType<typeof submit>[] = [];
+  function submit(job: Job) {
+    const watched = { job, state: 'waits', end: (): void => ticket.end() };
+    const ticket = scheduler.submit(job, { recall: () => (watched.state = 'recalled') });
+    const note = (decision: Awaited<typeof ticket.decision>): void => {
+      watched.state = decision.kind === 'start' ? `in ${decision.worker}` : decision.reason;
+      if (decision.kind === 'start') started.push(watched);
+    };
+    void ticket.decision.then(note);
+    return watched;
+  }
+  return { clock, scheduler, submit, started };
+}
+
+const statesOf = (jobs: readonly { readonly state: string }[]): string => jobs.map(({ state }) => state).join();
+
+test('a free slot goes to the tenant that has the fewest, and equal ones alternate', async () => {
+  const order = async (activeMax: number): Promise<string> => {
+    const { scheduler, submit, started } = stage({ activeMax });
+    for (const tenant of 'aaaaaabbc') submit({ kind: 'query', tenant });
+    await settle();
+    for (const { end } of started) await settle(end());
+    assert.deepEqual([scheduler.activeCount, scheduler.waitingCount], [0, 0]);
+    return started.map(({ job }) => 'tenant' in job && job.tenant).join('');
+  };
+  assert.equal(await order(1), 'aabcabaaa');
+  assert.equal(await order(3), 'aaabcabaa');
+});
+
+test('a tenant that has filled the queue gives way to another, but not to itself', async () => {
+  const { scheduler, submit } = stage({ activeMax: 1 });
+  const ask = (tenant: string) => submit({ kind: 'query', tenant });
+  const running = ask('a');
+  const flood = Array.from({ length: queriesWaitingMax }, () => ask('a'));
+  const [surplus, other] = [ask('a'), ask('b')];
+  await settle();
+  assert.equal(statesOf([...flood.slice(-2), surplus, other]), 'waits,queue-full,queue-full,waits');
+  running.end();
+  flood[0]?.end();
+  await settle();
+  assert.deepEqual([other.state, scheduler.waitingCount], ['in 1', queriesWaitingMax - 2]);
+});
+
+/** Five workers, of which the first two have a query each. */
+async function withOwners() {
+  const staged = stage({ workersMax: 5 });
+  staged.scheduler.countSpare(1, 4);
+  await settle();
+  const queries = [1, 2].map(() => staged.submit({ kind: 'query', tenant: 'a' }));
+  const help = (owner: number, wantedCount: number) =>
+    Array.from({ length: wantedCount }, () => staged.submit({ kind: 'rows', owner, wantedCount }));
+  return { ...staged, queries, help };
+}
+
+test('a query gets the helpers that it lacks, and all queries no more than there are spare processors', async () => {
+  const { help } = await withOwners();
+  const helpers = [help(1, 2), help(1, 2), help(2, 2)];
+  await settle();
+  assert.deepEqual(helpers.map(statesOf), ['in 3,in 4', 'no-worker,no-worker', 'in 5,no-worker']);
+});
+
+test('a helper is recalled when its worker gets a query, and when a rule needs its processor', async () => {
+  const { submit, help, queries, clock } = await withOwners();
+  const helpers = help(1, 3);
+  await settle();
+  const third = submit({ kind: 'query', tenant: 'a' });
+  assert.equal(statesOf(helpers), 'recalled,in 4,in 5');
+  // The rule starts a worker of its own while all others are busy, and keeps it.
+  const others = [1, 2].map(() => submit({ kind: 'query', tenant: 'a' }));
+  const first = submit({ kind: 'quick-rule', tenant: 'a' });
+  await clock.advance(200);
+  assert.equal(statesOf([...queries, third, ...others, first]), 'in 1,in 2,in 3,in 4,in 5,in 6');
+  for (const { end } of [first, ...others, ...helpers]) end();
+  const later = help(1, 2);
+  await settle();
+  const second = submit({ kind: 'quick-rule', tenant: 'a' });
+  await settle();
+  assert.equal(statesOf([...later, second]), 'in 4,recalled,in 6');
+});
+
+test('steps and helpers get no worker while a query waits for a slot', async () => {
+  const { scheduler, submit } = stage({ activeMax: 1, workersMax: 2 });
+  scheduler.countSpare(1, 1);
+  await settle();
+  const jobs = [
+    submit({ kind: 'query', tenant: 'a' }),
+    submit({ kind: 'report', tenant: 'a' }),
+    submit({ kind: 'steps', owner: 1 }),
+    submit({ kind: 'rows', owner: 1, wantedCount: 1 }),
+  ];
+  await settle();
+  assert.equal(statesOf(jobs), 'in 1,waits,no-worker,no-worker');
+});

@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { scenariosWith } from '../../test/support/old-bugs.ts';
+import { casesCount, testSeeds } from '../../test/support/seeds.ts';
+import { SeededRandom } from '../base/index.ts';
+
+const bugs = {
+  'a queue in the order of arrival': [
+    'scheduler/decide.ts',
+    'nextOf(waiting, holders)',
+    'waiting.reduce((a, b) => (a.id < b.id ? a : b))',
+  ],
+  'rules without a worker of their own': ['scheduler/placement.ts', 'isContended && hasMemory', 'false'],
+  'a wait for memory without a limit': ['scheduler/decide.ts', 'facts.nowMs >= stage.untilMs', 'false'],
+  'helpers that are never recalled': ['scheduler/decide.ts', 'helpers.length === 0', 'true'],
+} as const;
+const scenario = scenariosWith(bugs);
+const { SchedulerWorld } = await import('../../sim/scheduler.ts');
+
+/** Returns what has happened. */
+function play(hasFaults: boolean): Set<string> {
+  const happened = new Set<string>();
+  for (const seed of testSeeds(casesCount(12, 300))) {
+    const world = new SchedulerWorld(new SeededRandom(seed), hasFaults);
+    try {
+      world.play();
+    } catch (error) {
+      throw Object.assign(error as Error, { seed });
+    }
+    for (const what of world.counts.keys()) happened.add(what);
+  }
+  return happened;
+}
+
+scenario(
+  'the invariants hold under a flood, and with too little memory',
+  Object.keys(bugs) as (keyof typeof bugs)[],
+  async () => {
+    play(false);
+  },
+);
+
+test('the invariants hold while workers die and hang, and the jobs take every way', () => {
+  const happened = play(true);
+  const ways = [
+    'query again',
+    'quick-rule again',
+    'read again',
+    'read in a lent worker',
+    'steps',
+    'rows',
+    'report',
+    'slow-rule',
+  ];
+  const outcomes = ['died', 'kill', 'ping', 'end', 'recall', 'cancelled', 'timeout', 'no-worker', 'out-of-memory'];
+  assert.deepEqual(
+    [...ways, ...outcomes].filter((what) => !happened.has(what)),
+    [],
+  );
+});

@@ -1,0 +1,35 @@
+// How long a client's query has waited, and for what. Activity and Explain show it.
+import type { WaitReason, WaitTimes } from '../../api/index.ts';
+import type { Clock } from '../../ports/index.ts';
+
+export class QueryWaits {
+  /** It stays `worker` while the query is evaluated. */
+  reason: WaitReason = 'concurrency';
+  readonly #clock: Clock;
+  #earlierMs: WaitTimes = { concurrency: 0, memory: 0, worker: 0 };
+  #sinceMs: number;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#sinceMs = clock.monotonicMs();
+  }
+
+  /** Returns the waits so far. */
+  noteSent(): WaitTimes {
+    this.#earlierMs = this.timesMs(0);
+    this.#sinceMs = this.#clock.monotonicMs();
+    this.reason = 'worker';
+    return this.#earlierMs;
+  }
+
+  /** The lost attempt counts as a wait for memory too. */
+  noteOutOfMemory(): void {
+    this.reason = 'memory';
+  }
+
+  /** `evaluationMs`: for how long the worker has been evaluating the query. */
+  timesMs(evaluationMs: number): WaitTimes {
+    const lastMs = Math.max(0, this.#clock.monotonicMs() - this.#sinceMs - evaluationMs);
+    return { ...this.#earlierMs, [this.reason]: this.#earlierMs[this.reason] + lastMs };
+  }
+}
