@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gib, hourMs, secondMs } from '../src/base/index.ts';
-import { type LaunchOptions, onCores, removeDirectory, ServerProcess } from '../test/support/processes.ts';
+import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
 import { timbalaLaunch } from '../test/support/servers.ts';
 import { directoryBytes, type ThreadUsage, usageDuring } from '../test/support/usage.ts';
 import { openClient } from './load/client.ts';
@@ -101,19 +101,6 @@ class CapacityRun {
     add('N5 WAL after the first scrape', 'B/series', logBytes / seriesCount);
   }
 
-  /** Only sends the scrapes and flushes them. Returns the seconds that this took, by the clock and of CPU time. */
-  async loadAndFlush(launch: LaunchOptions): Promise<{ readonly seconds: number; readonly cpuSeconds: number }> {
-    const node = await ServerProcess.start(launch);
-    const startedMs = performance.now();
-    const usage = await usageDuring(node.pid, async () => {
-      for (let scrape = 0; scrape < this.#scrapesCount; scrape++) await this.#scrape(node, scrape);
-      await flushHead(node);
-    });
-    const seconds = (performance.now() - startedMs) / secondMs;
-    await node.kill();
-    return { seconds, cpuSeconds: totalOf(usage.values()) };
-  }
-
   async #phase(phase: string, { pid }: ServerProcess, work: () => Promise<unknown>): Promise<Usage> {
     progress(`capacity: ${phase}`);
     const startedMs = performance.now();
@@ -183,32 +170,6 @@ export async function benchCapacity(
     const run = new CapacityRun(load, options, (what, unit, value) => measurements.add(what, unit, name, value));
     await run.run(directory, checkout, nodeOptions);
     removeDirectory(directory);
-  }
-  return measurements.rows();
-}
-
-/** What lanes and their threads cost, and what a second core gains. The lanes are there from the start, so that a small load shows it. */
-export async function benchCores(options: BenchOptions): Promise<Row[]> {
-  const measurements = new Measurements();
-  const run = new CapacityRun({ seriesCount: 1e6, scrapesCount: 6 }, { ...options, connections: 32 }, () => undefined);
-  const directory = join(options.workDirectory, 'cores');
-  const measure = async (coresCount: number, processors: number, lanes: number) => {
-    progress(`cores: ${coresCount}, planned for ${processors}`);
-    const extraArguments = ['--memory=64GiB', `--processors=${processors}`, `--lanes=${lanes}`];
-    const used = await run.loadAndFlush(onCores(await timbalaLaunch({ directory, extraArguments }), coresCount));
-    removeDirectory(directory);
-    return used;
-  };
-  for (let round = 0; round < options.rounds; round++) {
-    const [single, many] = [await measure(2, 2, 1), await measure(2, 32, 16)];
-    const [one, two] = [await measure(1, 8, 4), await measure(2, 8, 4)];
-    measurements.add(
-      'N3 CPU time of all threads, against one lane',
-      '×',
-      'timbala',
-      many.cpuSeconds / single.cpuSeconds,
-    );
-    measurements.add('N4 speed of load and flush on two cores, against one', '×', 'timbala', one.seconds / two.seconds);
   }
   return measurements.rows();
 }

@@ -6,22 +6,19 @@ import { removeDirectory, temporaryDirectory } from '../test/support/processes.t
 import { findProgram, repositoryRoot } from '../test/support/servers.ts';
 import { accessColumns, benchAccess } from './access.ts';
 import { benchBackup } from './backup.ts';
-import { benchChores, choresColumns } from './chores.ts';
 import { benchCluster } from './cluster.ts';
 import { benchClusterGrowth } from './cluster-growth.ts';
 import { benchBusyServer } from './busy.ts';
-import { benchCapacity, benchCores } from './capacity.ts';
+import { benchCapacity } from './capacity.ts';
 import { benchDay } from './day.ts';
 import { benchDiscovery } from './discovery.ts';
 import { benchFill } from './fill.ts';
 import { benchForward } from './forward.ts';
-import { benchGrowth } from './growth.ts';
 import { benchHistograms } from './histograms.ts';
 import { benchImport } from './import.ts';
 import { benchIngest } from './ingest.ts';
 import { benchLastHour } from './last-hour.ts';
 import { findPeers } from './peers.ts';
-import { benchLongRanges } from './long.ts';
 import { benchPanels } from './panels.ts';
 import { benchPlacement } from './placement.ts';
 import { benchQueryLatency } from './query.ts';
@@ -44,19 +41,18 @@ import { benchWide } from './wide.ts';
 import { benchUsage } from './usage.ts';
 import { benchYears } from './years.ts';
 
-const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape|discovery|growth|long|years|storage|replay|all [options]
-       npm run bench -- cluster|wide|cluster-growth|fill|forward|import|backup|merges|rewrites|cores|tenants|usage [options]
+const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape|discovery|years|storage|replay|all [options]
+       npm run bench -- cluster|wide|cluster-growth|fill|forward|import|backup|merges|rewrites|tenants|usage [options]
        npm run bench -- access [--scenario='one node|eight members|tokens'] [options]
        npm run bench -- panels [--scenario=head|disk] [--only=timbala,victoriametrics,prometheus] [options]
        npm run bench -- day [--scenario=large] [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- restart [--node-option=OPTION]… [options]
-       npm run bench -- chores [--series=N] [--scenario=STEPS] [--node-option=OPTION]…
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
        npm run bench -- placement
 docs/benchmarks.md describes those that compare with other systems. The others show:
   capacity                   what a node with millions of series costs to fill, restart and flush
-  growth, chores, merges, cores   that a unit of work costs no more on a larger node
+  merges                     that merges cost no more for a series on a larger node
   memory                     that a small node keeps its limit and every sample in a flood of new series
   placement                  how evenly the members share the partitions
   rewrites                   the CPU time of flushes and merges
@@ -69,15 +65,15 @@ options:
   --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too
   --twice                    measures this version twice, to show how much it differs from itself
   --only=NAME[,NAME]         timbala, prometheus, victoriametrics, mimir, thanos
-  --scenario=PATTERN         of ingest, query, scrape, discovery, histograms, long, years, cluster, wide, chores, backup and fill: those
+  --scenario=PATTERN         of ingest, query, scrape, discovery, histograms, years, cluster, wide, backup and fill: those
                              whose name matches this regular expression, such as 'second load', 'head' or 'Q4'; backup has
                              'one node' and 'five nodes', fill has 'join' and 'lost'
   --scale=FACTOR             0.1: a tenth of the load (default 1)
   --rounds=N                 interleaved rounds, of which the median counts (default 3)
   --connections=N            of the sender (default 4)
-  --series=N                 of capacity and chores (default 4000000)
+  --series=N                 of capacity (default 4000000)
   --scrapes=N                of each series of capacity, at least 2 (default 6)
-  --node-option=OPTION       of the nodes of capacity, chores and restart, such as --node-option=--memory=16GiB
+  --node-option=OPTION       of the nodes of capacity and restart, such as --node-option=--memory=16GiB
   --memory=SIZE[,SIZE]       limits of the benchmark of memory (default 512MiB,1GiB,2GiB)
   --label-length=N           of its new series: characters of the label that tells them apart, a multiple of 8 (default 32)
   --seed=N                   of the load (default 1)
@@ -125,14 +121,12 @@ const versions = [
 const versionNames = versions.map(({ name }) => name);
 
 /** What `all` runs: the benchmarks of a single node that have targets. */
-const withTargets = ['ingest', 'query', 'busy', 'growth', 'storage', 'replay', 'merges'];
+const withTargets = ['ingest', 'query', 'busy', 'storage', 'replay', 'merges'];
 
 const ofOneVersion = new Set([
   'access',
   'usage',
-  'chores',
   'cluster-growth',
-  'cores',
   'forward',
   'memory',
   'merges',
@@ -155,8 +149,6 @@ const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Ro
   forward: benchForward,
   discovery: (options) => benchDiscovery(options, new RegExp(flags.scenario, 'i')),
   histograms: async (options) => (await benchHistograms(options, new RegExp(flags.scenario, 'i'))).rows(),
-  growth: async (options) => (await benchGrowth(options)).rows(),
-  long: (options) => benchLongRanges(options, new RegExp(flags.scenario, 'i')),
   years: (options) => benchYears(options, new RegExp(flags.scenario, 'i')),
   storage: async (options) => (await benchStorage(options)).rows(),
   replay: async (options) => (await benchReplay(options)).rows(),
@@ -197,17 +189,12 @@ const ofClusters: Readonly<
     servers: versionNames,
     rows: await benchRestart(options, versions, flags['node-option']),
   }),
-  async chores(options) {
-    const load = { seriesCount: Number(flags.series), nodeOptions: flags['node-option'] };
-    return { servers: choresColumns, rows: await benchChores(options, load, new RegExp(flags.scenario, 'i')) };
-  },
   access: async (options) => ({
     servers: accessColumns,
     rows: await benchAccess(options, new RegExp(flags.scenario, 'i')),
   }),
   tenants: async (options) => ({ servers: tenantServers, rows: (await benchTenants(options)).rows() }),
   usage: async (options) => ({ servers: ['timbala'], rows: await benchUsage(options) }),
-  cores: async (options) => ({ servers: ['timbala'], rows: await benchCores(options) }),
   merges: async (options) => ({ servers: ['timbala'], rows: await benchMerges(options) }),
   rewrites: async (options) => ({ servers: versionNames, rows: await benchRewrites(options, versions) }),
   backup: async (options) => ({

@@ -36,7 +36,7 @@ const smallRequestsCount = 2000;
 /** Grafana asks for gzip, and compressing is a large part of what a large answer costs. */
 export const queryHeaders = { 'accept-encoding': 'gzip' };
 
-export interface BenchQuery {
+interface BenchQuery {
   readonly text: string;
   /** 0: an instant query at the end. */
   readonly rangeMs: number;

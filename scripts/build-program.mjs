@@ -15,7 +15,7 @@ const keptCount = 8;
 
 function stampOfSources() {
   const sources = readdirSync(join(root, 'src'), { recursive: true })
-    .filter((path) => /(?<!\.test|\.bench)\.ts$/.test(path))
+    .filter((path) => /(?<!\.test)\.ts$/.test(path))
     .map((path) => join('src', path));
   const hash = createHash('sha256');
   // npm writes the second file whenever it changes the installed packages.

@@ -166,7 +166,7 @@ export function* featureProblems(file, text) {
   }
 }
 
-const isTestFile = (file) => /\.(?:test|bench)\.ts$/.test(file) || moduleOf(file) === 'test';
+const isTestFile = (file) => file.endsWith('.test.ts') || moduleOf(file) === 'test';
 
 function* fileProblems(file) {
   const text = readFileSync(join(root, file), 'utf8');

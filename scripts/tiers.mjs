@@ -46,7 +46,19 @@ export const fullStages = [['earlier-releases'], ['test:long', ...besideLongTest
 /** The long tests of three parts of `.ci/run full`, by their folder in `src/`, `sim/` or `test/`. */
 const foldersByPart = {
   storage: ['backup', 'backups', 'bucket', 'crash', 'engine', 'integrity', 'object-store', 'storage', 'wasm'],
-  cluster: ['cluster', 'cost', 'interop', 'life', 'node', 'scheduler', 'shortcuts', 'sign-on', 'tenants', 'usage', 'view'],
+  cluster: [
+    'cluster',
+    'cost',
+    'interop',
+    'life',
+    'node',
+    'scheduler',
+    'shortcuts',
+    'sign-on',
+    'tenants',
+    'usage',
+    'view',
+  ],
   prometheus: ['day', 'differential', 'e2e', 'forward', 'long-range', 'operator', 'promql', 'rules', 'scrape'],
 };
 
