@@ -17,6 +17,8 @@ import type { QueryContext } from './call.ts';
 import { Parameters } from './parameters.ts';
 import { readRemoteReadTexts } from './remote-read.ts';
 import type { HttpRequest } from '../ports/index.ts';
+import { toApiError } from './errors.ts';
+import { assertSurvivesMutations } from '../../test/support/mutations.ts';
 
 const textsOf = (message: Uint8Array, queryText = ''): Promise<string[]> =>
   readRemoteReadTexts({ readBody: async () => wrapSnappy(message), queryText } as unknown as HttpRequest);
@@ -27,7 +29,16 @@ async function ask(
   control = new LimitedQueryControl(),
   queryText = '',
 ): Promise<Awaited<ReturnType<typeof answerCall>>> {
-  const texts = await textsOf(encodeReadRequest(queries, 'chunks'), queryText);
+  return answerTo(encodeReadRequest(queries, 'chunks'), queryable, control, queryText);
+}
+
+async function answerTo(
+  message: Uint8Array,
+  queryable: Queryable,
+  control = new LimitedQueryControl(),
+  queryText = '',
+) {
+  const texts = await textsOf(message, queryText);
   const view = seriesView(queryable, { replicaLabels: new ReplicaLabels() });
   return answerCall({ view } as QueryContext, {
     endpoint: 'remote_read',
@@ -94,6 +105,25 @@ test('each query gets its series in order, with chunks of the samples in its ran
       [1, '__name__=c,é=1', 2, 6000 * 99],
     ],
   );
+});
+
+test('a mutated request is answered, or refused with status 400', async () => {
+  const queryable = new MemoryQueryable();
+  queryable.append(Labels.of({ __name__: 'a', job: 'b' }), Float64Array.of(1000, 2000), Float64Array.of(1, 2));
+  const matchers = [...matching('a|b.*'), { name: 'job', operator: '!=', value: 'é' } as const];
+  const queries = [
+    { startMs: -1, endMs: 1_800_000_000_000, matchers },
+    { startMs: 0, endMs: 1500, matchers: matching('a') },
+  ];
+  const valid = [encodeReadRequest(queries, 'chunks'), encodeReadRequest(queries, 'samples')];
+  await assertSurvivesMutations(valid, /^400$/, async (message) => {
+    const { status, chunks } = await answerTo(message, queryable).catch((error: unknown) => ({
+      status: toApiError(error).status,
+      chunks: [],
+    }));
+    if (status !== 200) throw new Error(`${status}`);
+    return [...chunks];
+  });
 });
 
 /** An endless series, which returns only as many samples as fit. It remembers how many were requested at a time. */

@@ -60,7 +60,7 @@ export class BlockIndex {
     const symbols = (await checked(file, symbolsStart + 4, symbolsBytes)).slice();
     const count = bigEndian(symbols).getUint32(0);
     if (count > symbolsBytes) throw file.corrupt(symbolsStart, `${count} symbols in ${symbolsBytes} bytes`);
-    return new BlockIndex(file, symbols, seriesStart, seriesEnd);
+    return decoded(file, symbolsStart, 'the symbols', () => new BlockIndex(file, symbols, seriesStart, seriesEnd));
   }
 
   private constructor(file: SourceFile, symbols: Uint8Array, seriesStart: number, seriesEnd: number) {
@@ -92,7 +92,7 @@ export class BlockIndex {
     while (at < this.#seriesEnd) {
       await this.#file.load(at, uvarintBytesMax);
       const head = new ByteReader(this.#file.upTo(at, uvarintBytesMax));
-      const length = head.uvarint();
+      const length = decoded(this.#file, at, 'a series', () => head.uvarint());
       if (length > entryBytesMax) throw this.#file.corrupt(at, `a series claims to have ${length} bytes`);
       // The space between sections is filled with zeros.
       if (length > 0) yield this.#parse(at, await checked(this.#file, at + head.position, length));
@@ -102,7 +102,7 @@ export class BlockIndex {
   }
 
   #parse(at: number, entry: Uint8Array): BlockSeries {
-    try {
+    return decoded(this.#file, at, 'a series', () => {
       const reader = new ByteReader(entry);
       const labels = Array.from({ length: 2 * reader.uvarint() }, () => reader.uvarint());
       const chunks: ChunkPlace[] = [];
@@ -117,9 +117,16 @@ export class BlockIndex {
         chunks.push({ minTimeMs, maxTimeMs: timeMs, segment, offset: place % 2 ** 32 });
       }
       return { ref: at / seriesAlignment, labels, chunks };
-    } catch (cause) {
-      throw this.#file.corrupt(at, 'a series cannot be read', cause);
-    }
+    });
+  }
+}
+
+/** An error of `decode` would not name the file. */
+function decoded<Value>(file: SourceFile, offset: number, what: string, decode: () => Value): Value {
+  try {
+    return decode();
+  } catch (cause) {
+    throw file.corrupt(offset, `${what} cannot be read`, cause);
   }
 }
 

@@ -167,7 +167,7 @@ function takeBodies(samples: SampleBuffer, bodies: SampleBodies, from: number): 
 const endMsOf = (rollups: Rollups, index: number): number =>
   rollups.get(index >> 1, index % 2 === 0 ? rollupAt.firstMs : rollupAt.lastMs);
 
-const padded = (bytesCount: number): number => (bytesCount + 7) & ~7;
+const padded = (bytesCount: number): number => 8 * Math.ceil(bytesCount / 8);
 
 /** The bytes of a part of a column, without a copy. */
 function bytesOf(column: Float64Array<ArrayBuffer>, from: number, count: number): Uint8Array {

@@ -79,12 +79,16 @@ export function compareSlices(told: readonly ToldDigests[], sliceMs: number): Sl
     const asked = told.flatMap(({ segments }) => segments.filter((each) => each.fromMs <= toMs && toMs <= each.toMs));
     const { filled, equalCounts } = tally(ofSlice, 8 * (asked[0]?.partitions.length ?? 0));
     const partitions = filled.filter((partition) => equalCounts[partition] !== holdersCount(asked, partition));
+    if (partitions.some((partition) => holdersCount(asked, partition) === 0)) throw notAskedFor();
     const fromMs = Math.max(toMs - sliceMs + 1, Math.min(...asked.map((each) => each.fromMs)));
     if (partitions.length > 0) disputes.push({ fromMs, toMs, partitions });
     filledCount = Math.max(filledCount, filled.length);
   }
   return { disputes, filledCount };
 }
+
+const notAskedFor = (): TimbalaError =>
+  new TimbalaError('ANSWER_CORRUPT', 'a node tells a digest that was not asked for');
 
 /** The entries of one node for one slice. */
 interface Table {
@@ -111,7 +115,7 @@ function tally(tables: readonly Table[], partitionsCount: number): { filled: num
       const low = entries.getInt32(at + 2, true);
       const high = entries.getInt32(at + 6, true);
       const count = equalCounts[partition];
-      if (count === undefined) throw new TimbalaError('ANSWER_CORRUPT', 'a node tells a digest that was not asked for');
+      if (count === undefined) throw notAskedFor();
       if (count === 0) {
         firsts[2 * partition] = low;
         firsts[2 * partition + 1] = high;
