@@ -103,3 +103,39 @@ test('a heavy query is found, and ended without a mouse', async (t) => {
     removeDirectory(directory);
   }
 });
+
+test('Activity and Explain say what a query waits for', async (t) => {
+  const browser = await openBrowser();
+  if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
+  t.after(() => browser.close());
+  const directory = temporaryDirectory('queries');
+  // So small a node evaluates one query at a time.
+  const node = await startTimbala({ directory, extraArguments: ['--memory=512MiB'] });
+  t.after(() => node.kill().then(() => removeDirectory(directory)));
+  const nowMs = Date.now();
+  const series = Array.from({ length: 500 }, (_, pod) =>
+    oneSample({ __name__: 'http_request_duration_seconds', pod: `${pod}` }, nowMs, pod),
+  );
+  await postWrite(node.url, writeBody(series));
+  const site = await WatchedPage.open(browser, `${node.url}/queries`);
+  const other = await site.page.context().newPage();
+  await other.goto(`${node.url}/query?g0.expr=vector(7)&g0.tab=table`);
+  await other.getByRole('cell', { name: '7', exact: true }).waitFor();
+
+  const leaving = new AbortController();
+  const range = new URLSearchParams({
+    query: heavy,
+    start: `${nowMs / 1000}`,
+    end: `${nowMs / 1000 + 250}`,
+    step: '0.05',
+  });
+  const asked = fetch(`${node.url}/api/v1/query_range?${range}`, { signal: leaving.signal });
+  const rows = site.page.getByRole('table', { name: 'Running queries' }).getByRole('row');
+  await rows.filter({ hasText: 'mad_over_time', hasNotText: 'waits' }).waitFor();
+  await other.getByRole('button', { name: 'Explain' }).click();
+  await rows.filter({ hasText: 'vector(7)' }).getByText('for other queries to end').waitFor();
+  await site.takeScreenshots('queries-waiting');
+  leaving.abort();
+  await assert.rejects(asked, { name: 'AbortError' });
+  await other.getByText(/^The query waited [\d.]+ ?m?s for other queries to end/).waitFor();
+});
