@@ -1,7 +1,7 @@
 // Q7: panels, rules and variables of a Kubernetes site. The servers run together and take turns. Before each turn they get a further
 // scrape, in which some pods are replaced, and the queries move on by as much. So no turn finds the series of the one before.
 import { setTimeout as sleep } from 'node:timers/promises';
-import { minuteMs, windowMs } from '../src/base/index.ts';
+import { minuteMs, secondMs, windowMs } from '../src/base/index.ts';
 import { ServerProcess } from '../test/support/processes.ts';
 import { cpuMeter } from '../test/support/usage.ts';
 import { openClient } from './load/client.ts';
@@ -21,6 +21,8 @@ const warmUpTurnsCount = 4;
 const warmTurnsCount = 3;
 const turnsCount = 1 + warmUpTurnsCount + warmTurnsCount;
 const idlePollMs = 100;
+/** V8 collects an idle heap within two minutes. */
+const restMs = 130 * secondMs;
 
 /** Waits until the servers have stored and merged what they got, so that this does not count as the time of a query. */
 async function untilIdle(group: readonly Started[]): Promise<void> {
@@ -34,6 +36,10 @@ async function untilIdle(group: readonly Started[]): Promise<void> {
 async function scrape(group: readonly Started[], site: KubernetesSite, scrapesCount: number): Promise<void> {
   const bodies = site.advance(scrapesCount);
   await Promise.all(group.map(({ server }) => sendTo(server, bodies)));
+}
+
+async function load(group: readonly Started[], site: KubernetesSite): Promise<void> {
+  for (let sent = 0; sent < loadedScrapesCount; sent += scrapesPerBody) await scrape(group, site, scrapesPerBody);
 }
 
 /** Asks each server each query once. Without a name, nothing is recorded. */
@@ -60,7 +66,7 @@ async function askAll(
   }
 }
 
-/** `endMsAt` gives the end of the queries in a turn. The first turn is the cold one, if the processes are new. */
+/** `endMsAt` gives the end of the queries in a turn. If the processes are new, their first turn has a row of its own. */
 async function takeTurns(
   stage: { readonly name: string; readonly isNew: boolean; readonly endMsAt: (turn: number) => number },
   group: readonly Started[],
@@ -70,7 +76,7 @@ async function takeTurns(
   progress(stage.name);
   for (let turn = stage.isNew ? 0 : warmUpTurnsCount; turn < turnsCount; turn++) {
     await scrape(group, site, 1);
-    const state = turn === 0 ? 'cold' : turn > warmUpTurnsCount ? 'warm' : undefined;
+    const state = turn === 0 ? 'first turn after a start' : turn > warmUpTurnsCount ? 'warm' : undefined;
     await askAll(rotated(group, turn), stage.endMsAt(turn), state && `${stage.name}, ${state}`, into);
   }
 }
@@ -90,10 +96,18 @@ async function restarted({ peer, server, directory }: Started): Promise<Started>
   return { peer, directory, server: await ServerProcess.start(await peer.launch({ directory })) };
 }
 
+/** The code is compiled by now. A further window is loaded and flushed, so that no cache has anything of what the queries read. */
+async function readNewPart(group: readonly Started[], site: KubernetesSite, into: Measurements): Promise<void> {
+  progress('Q7 disk: a part that was never read');
+  await load(group, site);
+  await Promise.all(group.map(async ({ peer, server }) => peer.flush?.(server.url)));
+  await askAll(group, site.timeMs, 'Q7 disk, a part that was never read', into);
+}
+
 async function measureRound(options: BenchOptions, group: readonly Started[], names: RegExp, into: Measurements) {
-  const site = new KubernetesSite(options.seed, dashboardsLayout(options.scale), loadEndMs - windowMs);
+  const site = new KubernetesSite(options.seed, dashboardsLayout(options.scale), loadEndMs - 2 * windowMs);
   progress(`Q7: loading ${site.seriesCount} series`);
-  for (let sent = 0; sent < loadedScrapesCount; sent += scrapesPerBody) await scrape(group, site, scrapesPerBody);
+  await load(group, site);
   const now = (): number => site.timeMs;
   if (names.test('head')) await takeTurns({ name: 'Q7 head', isNew: true, endMsAt: now }, group, site, into);
   await compareAll(group, now());
@@ -105,8 +119,12 @@ async function measureRound(options: BenchOptions, group: readonly Started[], na
   try {
     const endMsAt = (turn: number): number => flushedMs - (turnsCount - 1 - turn) * siteIntervalMs;
     await takeTurns({ name: 'Q7 disk', isNew: true, endMsAt }, again, site, into);
+    progress('Q7 disk: resting');
+    await sleep(restMs);
+    await askAll(again, flushedMs, 'Q7 disk, after rest', into);
     await takeTurns({ name: 'Q7 disk and head', isNew: false, endMsAt: now }, again, site, into);
     await compareAll(again, now());
+    await readNewPart(again, site, into);
   } finally {
     await Promise.all(again.map(({ server }) => server.kill()));
   }

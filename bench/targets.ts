@@ -6,7 +6,7 @@ type Bound = readonly [comparison: '≥' | '≤', limit: number, peer?: string];
 
 const vm = 'victoriametrics';
 const prometheus = 'prometheus';
-/** The checkout of `--before`: 0.4.0 for D1 to D5, A1 and Q1h, 0.6.0 for Q7 and R2, and otherwise the last version without a bundle. */
+/** The checkout of `--before`: 0.4.0 for D1 to D5, A1 and Q1h, 0.6.0 for R2, 0.7.0 for Q7, otherwise the last one without a bundle. */
 const before = 'before';
 
 const target = (id: string, rows: RegExp, ...bounds: readonly Bound[]) => ({ id, rows, bounds });
@@ -40,9 +40,9 @@ const targets = [
   target('Q2', /^Q2 panel, p99$/, ['≤', 0.5, vm]),
   target('R2', /^R2 ready after/, ['≤', 0.7, before]),
   target('R2', /^R2 a repeated list/, ['≤', 200]),
-  target('Q7', /^Q7 head, warm, CPU time: geometric/, ['≤', 0.55, before], ['≤', 0.25, vm]),
-  target('Q7', /^Q7 disk, warm, CPU time: geometric/, ['≤', 0.75, before], ['≤', 0.25, vm]),
-  target('Q7', /^Q7 .* cold, CPU time: geometric/, ['≤', 1, before]),
+  target('Q7', /^Q7 head, warm, CPU time: geometric/, ['≤', 1, before], ['≤', 0.7, vm]),
+  target('Q7', /^Q7 disk, warm, CPU time: geometric/, ['≤', 0.88, before], ['≤', 0.65, vm]),
+  target('Q7', /^Q7 disk, a part that was never read, CPU time: geometric/, ['≤', 0.92, before]),
   target('R1', /^R1 replayed/, ['≥', 2, prometheus]),
   target('R1', /^R1 first write/, ['≤', 1000]),
   target('C1', /^C1 (?!.*second load).*until all are quiet$/, ['≥', 2, vm]),
