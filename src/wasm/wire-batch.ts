@@ -77,6 +77,8 @@ export interface WireBatch extends SampleBatch {
   readonly rejections: readonly WireRejection[];
   /** Metadata of metric families: type, help and unit. Malformed entries are left out. */
   readonly metadata: readonly MetricMetadata[];
+  /** The request from its first metadata to its last. Undefined without any, and for 2.0, whose metadata refer to its symbols. */
+  readonly metadataBytes: Uint8Array | undefined;
 }
 
 // The kernel's header at headerAddress, as indexes of words (kernels/wire/layout.ts).
@@ -293,6 +295,13 @@ export class KernelBatch implements WireBatch {
       if (entry) entries.push(entry);
     }
     return entries;
+  }
+
+  get metadataBytes(): Uint8Array | undefined {
+    const count = this.header(word.metadataCount);
+    if (count === 0 || this.#symbols) return undefined;
+    const address = this.header(word.metadataAddress);
+    return this.#bytes.subarray(this.#wordAt(address), this.#wordAt(address + 8 * count - 4));
   }
 
   /** Undefined for version 1.0. */

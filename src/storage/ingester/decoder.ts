@@ -10,6 +10,7 @@ import type { BusyShare } from './busy-share.ts';
 import type { SentRequest } from './front.ts';
 import { type Front, FrontPool } from './front-pool.ts';
 import type { IngesterOptions } from './ingester-options.ts';
+import { RecentMetadata } from './recent-metadata.ts';
 
 /** A place in the order. */
 interface Turn {
@@ -30,7 +31,7 @@ interface Job {
 export class Decoder {
   readonly #wire: WireKernel;
   readonly #pool: FrontPool | undefined;
-  readonly #keepMetadata: (entries: readonly MetricMetadata[], tenant: string) => void;
+  readonly #metadata: RecentMetadata;
   readonly #turns: Turn[] = [];
   /** Those of the turns that wait for a free front. */
   readonly #unsent: Turn[] = [];
@@ -38,7 +39,7 @@ export class Decoder {
   /** During a turn: what a front has decoded for it. */
   #prepared: { readonly body: Uint8Array; readonly batch: WireBatch } | undefined;
 
-  /** `keepMetadata` gets the metadata of each decoded request, even if it is refused: a kernel hands out the same only once a minute. */
+  /** `keepMetadata` gets the metadata of each decoded request, even if it is refused: the same are handed out only once a minute. */
   constructor(
     { modules, random, clock, log, limits, fronts }: Omit<IngesterOptions, 'disk' | 'compactor' | 'onFatal'>,
     load: Pick<BusyShare, 'share'>,
@@ -47,7 +48,7 @@ export class Decoder {
     const wire = new WireKernel(modules.wire, random, limits?.wire);
     this.#wire = wire;
     this.#pool = fronts && new FrontPool(fronts, { wire, load, clock, log });
-    this.#keepMetadata = keepMetadata;
+    this.#metadata = new RecentMetadata(clock, keepMetadata);
   }
 
   /**
@@ -77,7 +78,7 @@ export class Decoder {
     if (this.#prepared?.body === body) return this.#prepared.batch;
     this.#wire.bodyBuffer(body.length).set(body);
     const batch = this.#wire.decode(body.length, minMs, maxMs, version, storedTenant(tenant));
-    this.#keepMetadata(batch.metadata, tenant);
+    this.#metadata.keep(batch, tenant);
     return batch;
   }
 
@@ -117,7 +118,7 @@ export class Decoder {
     if (!request || !job?.batch) return;
     const batch = this.#wire.adoptBatch(job.batch, request.version);
     discard(job.batch);
-    this.#keepMetadata(batch.metadata, request.tenant);
+    this.#metadata.keep(batch, request.tenant);
     if (job.headsCount === this.#headsCount) this.#prepared = { body: request.body, batch };
   }
 
