@@ -92,7 +92,7 @@ test('digests read no labels, and a repeated fragment only those of the first se
   const { reader } = world.storage;
   const range = { fromMs: allPods.startMs, toMs: timeMs };
   const segments = () => [{ ...range, partitions: everyNth(3) }];
-  const spies = [mock.method(ListLabels.prototype, 'of').mock, mock.method(HeadIndex.prototype, 'valuesOf').mock];
+  const spies = [mock.method(ListLabels.prototype, 'of').mock, mock.method(HeadIndex.prototype, 'pairsOf').mock];
   const counts = (): number[] => spies.map((spy) => spy.callCount());
   await inSession(world, (session) =>
     answerDigests(reader, session, { selectors: [allPods.matchers], sliceMs: timeMs }, segments(), control),

@@ -81,7 +81,7 @@ const staleFacts: Record<string, Plant> = {
   'label_replace finds the results of another pattern': () =>
     wrap(LabelValues, 'mapped', (mapped, _key, numbers, map) => mapped('', numbers, map)),
   'a selector does not test new series of the head': () =>
-    wrap(HeadIndex, 'valuesOf', (valuesOf, refs, name) => (name === '__name__' ? undefined : valuesOf(refs, name))),
+    wrap(HeadIndex, 'pairsOf', (pairsOf, refs, name) => (name === '__name__' ? undefined : pairsOf(refs, name))),
   'the last sample is taken for an earlier time': () =>
     wrap(ActiveSource, 'readLast', (readLast, index, startMs, endMs, into) =>
       readLast(index, startMs, endMs + minuteMs, into),

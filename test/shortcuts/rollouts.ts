@@ -36,6 +36,8 @@ export const panels = [
   'bottomk by (zone) (1, rate(orders_total[3m] offset 1m))',
   'histogram_quantile(0.9, sum by (le, zone) (rate(wait_bucket[2m])))',
   'increase(wait_bucket{zone!="west"}[1m])',
+  // Whether such a window has two samples depends on the timestamps of the pod.
+  'rate(wait_bucket[20s])',
   'label_replace(pod_info, "host", "host-$1", "node", "n([01])")',
   'count by (host) (label_replace(pod_info, "host", "$1", "node", "(.*)"))',
   'label_join(pod_info{pod=~"[0-5].*"}, "zone", "/", "zone", "node")',
@@ -44,7 +46,8 @@ export const panels = [
 
 /** The labels of the series of a metric, besides those of their pod. */
 function seriesOf(metric: string, { node }: Pod): Record<string, string>[] {
-  if (metric === 'wait_bucket') return ['1', '2', '4', '8', '+Inf'].map((le) => ({ le }));
+  // Work is shared only from the fifth series with the same timestamps on.
+  if (metric === 'wait_bucket') return ['1', '2', '4', '8', '16', '32', '64', '128', '+Inf'].map((le) => ({ le }));
   return [metric === 'pod_info' ? { node } : {}];
 }
 

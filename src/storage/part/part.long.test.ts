@@ -135,7 +135,7 @@ test('series of one target share a timestamps key, also across parts, and other 
     const window = { startMs: startMs + n * 2 * hourMs, endMs: startMs + (n + 1) * 2 * hourMs };
     return {
       part: partOf(
-        someSeries(window, 60, 15 * secondMs).filter((_, i) => i % 17 !== 3),
+        someSeries(window, 120, 15 * secondMs).filter((_, i) => i % 17 !== 3),
         window,
       ),
       window,
@@ -145,10 +145,14 @@ test('series of one target share a timestamps key, also across parts, and other 
   const buffer = new SampleBuffer();
   const first = parts[0]?.part;
   assert.ok(first);
+  let keylessCount = 0;
   for (let position = 0; position < first.meta.seriesCount; position++) {
     buffer.clear();
     for (const { part } of parts) part.read(position, startMs + hourMs, startMs + 3 * hourMs, buffer);
-    assert.ok(buffer.timestampsKey);
+    if (!buffer.timestampsKey) {
+      keylessCount++;
+      continue;
+    }
     const times = plainSamples(buffer)
       .map(([timeMs]) => timeMs)
       .join();
@@ -156,6 +160,8 @@ test('series of one target share a timestamps key, also across parts, and other 
     keys.set(buffer.timestampsKey, times);
   }
   assert.ok(keys.size <= 8, `${keys.size} keys`);
+  // Only the first four series of each of the five targets lack one, and the seven with gaps.
+  assert.ok(keylessCount <= 5 * 4 + 7, `${keylessCount} series lack a key`);
   // If a buffer has held samples of unknown origin, it gets no key.
   buffer.clear();
   buffer.timestampsMs[0] = 0;

@@ -105,7 +105,7 @@ function unite(
 function probeLabels({ store, parts, check }: Search, byPart: readonly ArrayLike<number>[]): CachedList['probes'] {
   return parts.map((entry, i) => {
     const positions = byPart[i] as ArrayLike<number>;
-    return positions.length > 0 ? store.part(entry).probeLabels(positions, check) : [];
+    return positions.length > 0 ? store.part(entry).labelIndex.probeLabels(positions, check) : [];
   });
 }
 
