@@ -43,14 +43,17 @@ test('each row of docs/benchmarks.md can be written', () => {
   assert.deepEqual(named, text.match(/^\| [^|\s-].*/gm));
 });
 
-test('a row of the README gets the range of all its measurements', () => {
-  const figures = `${filledTable(table, printed('I1 median'), '0.10.0')}\n| a loss <!-- I1 p99 --> | 1 ms | 12.0 × | – |`;
-  const readme = '| | better is | ÷ Prometheus | ÷ Thanos | ÷ Mimir |\n| writes <!-- ^I1 --> | lower | 0.250 × | | |';
-  assert.equal(
-    filledReadme(readme, figures).split('\n')[1],
-    '| writes <!-- ^I1 --> | lower | 0.250 to 12.0 × | 9 × (0.1.0) | – |',
-  );
+test('a row of the README gets its typical figure, and the worst of its kind, whose load it must name', () => {
+  const figures = [
+    filledTable(table, printed('I1 median'), '0.10.0'),
+    '| a loss <!-- I1 p99 --> | 1 ms | 12.4 × | – |',
+    '| a rate <!-- I1 samples per CPU-second --> | 1 M/s | 50.0 × | – |',
+  ].join('\n');
+  const row = '| writes <!-- ^I1 --> | most <!-- median --> | few <!-- p99 --> |';
+  const readme = `| | typical load | worst load | ÷ Prometheus | ÷ Thanos | ÷ Mimir |\n${row} | | |`;
+  assert.equal(filledReadme(readme, figures).split('\n')[1], `${row} **0.25** / 12 | **9.0** (0.1.0) | – |`);
   assert.throws(() => filledReadme(readme.replace('I1', 'I2'), figures), /no measurement matches "writes/);
+  assert.throws(() => filledReadme(readme, figures.replace('50.0', '0.05')), /is now "I1 samples per CPU-second"/);
 });
 
 test('each figure of the README is one of docs/benchmarks.md', () => {
@@ -58,6 +61,6 @@ test('each figure of the README is one of docs/benchmarks.md', () => {
     readFileSync(new URL(`../${file}`, import.meta.url), 'utf8'),
   );
   assert.equal(readme, filledReadme(readme, figures));
-  const rows = readme.match(/^\|.*×.*/gm) ?? [];
+  const rows = readme.match(/^\|.*\*\*\d.*/gm) ?? [];
   assert.ok(rows.length > 0 && rows.every((row) => row.includes('<!--')), 'each row names its measurements');
 });

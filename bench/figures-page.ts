@@ -58,53 +58,62 @@ export function filledTable({ text, section }: FiguresTable, printed: string, ve
   return `${text.slice(0, text.indexOf('` ('))}\` (${version}, on ${processors})\n\n${markdownTable(header, lines)}`;
 }
 
-interface Ratio {
+/** A result of Timbala divided by that of a peer, such that less is better. */
+interface Cost {
   readonly name: string;
   /** The title of its column. */
   readonly peer: string;
-  readonly digits: string;
+  readonly ratio: number;
   readonly version: string;
 }
 
-const ratiosOf = (page: string): Ratio[] =>
+const costsOf = (page: string): Cost[] =>
   tablesOf(page).flatMap(({ text }) => {
     const [header = [], , ...rows] = cellsOf(text);
     return rows.flatMap((cells) =>
       cells.flatMap((cell, index) => {
         const [, digits, version = versionOf(text)] = /^([\d.]+) ×(?: \((.*)\))?$/.exec(cell) ?? [];
-        return digits ? [{ name: commentOf(cells[0] ?? '') ?? '', peer: header[index] ?? '', digits, version }] : [];
+        const name = commentOf(cells[0] ?? '') ?? '';
+        const ratio = name.endsWith('CPU-second') ? 1 / Number(digits) : Number(digits);
+        return digits ? [{ name, peer: header[index] ?? '', ratio, version }] : [];
       }),
     );
   });
 
+const minorOf = ({ version }: Cost): number => Number(version.split('.')[1]);
+
+const twoDigits = ({ ratio }: Cost): string => (ratio < 10 ? ratio.toPrecision(2) : String(Number(ratio.toPrecision(2))));
+
+function matching(costs: readonly Cost[], cell: string): Cost[] {
+  const found = costs.filter(({ name }) => new RegExp(commentOf(cell)?.replaceAll('\\|', '|') ?? '^$').test(name));
+  if (found.length === 0) throw new Error(`README.md: no measurement matches "${cell}"; correct its comment`);
+  return found;
+}
+
 /**
- * README.md with the figures of `page`. The comment of each row is a pattern for the names of measurements, and the row gets the range of
- * them all, so it can hide no loss. Throws if a pattern matches none.
+ * README.md with the figures of `page`. The first three cells of a row have patterns for the names of measurements: all of its kind, the
+ * typical one, and the worst. The worst figure is that of the whole kind, so it can hide no loss. Throws if the row names another load.
  */
 export function filledReadme(readme: string, page: string): string {
-  const ratios = ratiosOf(page);
-  const newest = ratios
-    .map(({ version }) => version)
-    .sort(new Intl.Collator('en', { numeric: true }).compare)
-    .at(-1);
+  const costs = costsOf(page);
+  const lastRelease = Math.max(...costs.map(minorOf)) - 1;
   const peers =
     cellsOf(readme)
-      .find((cells) => cells.includes('better is'))
-      ?.slice(2) ?? [];
+      .find((cells) => cells.includes('worst load'))
+      ?.slice(3) ?? [];
   return readme.replace(/^\|.*<!--.*/gm, (line) => {
-    const [title = '', better] = cellsOf(line)[0] ?? [];
-    const own = ratios
-      .filter(({ name }) => new RegExp(commentOf(title) ?? '').test(name))
-      .sort((a, b) => Number(a.digits) - Number(b.digits));
-    if (own.length === 0) throw new Error(`README.md: no measurement matches "${title}"; correct its comment`);
-    const rangeOf = (peer: string): string => {
-      const all = own.filter((each) => each.peer === peer);
-      const ends = new Set([all[0]?.digits, all.at(-1)?.digits]);
-      const earlier = [...new Set(all.map(({ version }) => version).filter((version) => version !== newest))];
-      return all.length === 0
-        ? '–'
-        : `${[...ends].join(' to ')} ×${earlier.length > 0 ? ` (${earlier.join(', ')})` : ''}`;
+    const [title = '', typicalLoad = '', worstLoad = ''] = cellsOf(line)[0] ?? [];
+    const kind = matching(costs, title).sort((a, b) => a.ratio - b.ratio);
+    const figuresOf = (peer: string): string => {
+      const typical = matching(kind, typicalLoad).findLast((each) => each.peer === peer);
+      const worst = kind.findLast((each) => each.peer === peer);
+      if (!worst) return '–';
+      if (worst !== typical && !matching(kind, worstLoad).includes(worst))
+        throw new Error(`README.md: the worst of "${title}" ${peer} is now "${worst.name}"; name that load`);
+      const earlier = [typical, worst].find((each) => each && minorOf(each) < lastRelease);
+      const figures = [typical ? `**${twoDigits(typical)}**` : '–', ...(worst === typical ? [] : [twoDigits(worst)])];
+      return `${figures.join(' / ')}${earlier ? ` (${earlier.version})` : ''}`;
     };
-    return `| ${[title, better, ...peers.map(rangeOf)].join(' | ')} |`;
+    return `| ${[title, typicalLoad, worstLoad, ...peers.map(figuresOf)].join(' | ')} |`;
   });
 }
