@@ -82,7 +82,8 @@ const costsOf = (page: string): Cost[] =>
 
 const minorOf = ({ version }: Cost): number => Number(version.split('.')[1]);
 
-const twoDigits = ({ ratio }: Cost): string => (ratio < 10 ? ratio.toPrecision(2) : String(Number(ratio.toPrecision(2))));
+const twoDigits = ({ ratio }: Cost): string =>
+  ratio < 10 ? ratio.toPrecision(2) : String(Number(ratio.toPrecision(2)));
 
 function matching(costs: readonly Cost[], cell: string): Cost[] {
   const found = costs.filter(({ name }) => new RegExp(commentOf(cell)?.replaceAll('\\|', '|') ?? '^$').test(name));
