@@ -22,7 +22,7 @@ import { adjustWorkers, busyMsMax, clientWorkers, loadOf, makesBusy, restartDela
 const lookGapMs = 20;
 
 const policies: readonly JobPolicy[] = Object.values(jobPolicies);
-/** Those of retries come last, because a retry that is refused a worker frees its slot there. */
+/** A decision fills each queue once. Those of retries come last, because filling another queue can refuse a retry, and free its slot. */
 const queues = new Set([
   ...policies.flatMap(({ queue }) => queue ?? []),
   ...policies.flatMap(({ retry }) => retry?.queue ?? []),
@@ -43,7 +43,7 @@ export function decide(before: SchedulerState, event: SchedulerEvent, facts: Sch
   else applyToWorkers(draft, event);
   // Jobs that have a slot go before those that get one now. So a rule takes a worker in its first pause.
   const needsLook = ({ stage, dueMs }: ScheduledJob): boolean => stage.name === 'worker' || facts.nowMs >= dueMs;
-  for (const { id } of state.jobs.filter(needsLook)) review(draft, present(jobOf(state, id), 'a job'));
+  for (const { id } of state.jobs.filter(needsLook)) advance(draft, present(jobOf(state, id), 'a job'));
   for (const queue of queues) fillSlots(draft, queue);
   adjustWorkers(draft);
   const startsMs = state.workers.map(({ sinceMs, delayedCount }) =>
@@ -72,7 +72,7 @@ function applyToJob(draft: DecisionDraft, event: Extract<SchedulerEvent, { id: n
   }
   const scheduled = jobOf(state, event.id);
   if (!scheduled) return;
-  const { job, stage, refusedMs } = scheduled;
+  const { job, stage, outOfMemoryMs } = scheduled;
   if (event.kind === 'ended') return remove(draft, scheduled);
   if (event.kind === 'cancelled')
     return stage.name === 'running'
@@ -81,9 +81,9 @@ function applyToJob(draft: DecisionDraft, event: Extract<SchedulerEvent, { id: n
   assert(stage.name === 'running', 'only a running job can find too little memory');
   const { retry } = policyOf(job);
   if (scheduled.isCancelled) return refuse(draft, scheduled, 'cancelled');
-  if (!retry || refusedMs !== undefined) return refuse(draft, scheduled, 'out-of-memory');
+  if (!retry || outOfMemoryMs !== undefined) return refuse(draft, scheduled, 'out-of-memory');
   remove(draft, scheduled);
-  enqueue(draft, { ...scheduled, slots: [], refusedMs: facts.nowMs }, retry.queue);
+  enqueue(draft, { ...scheduled, slots: [], outOfMemoryMs: facts.nowMs }, retry.queue);
 }
 
 function applyToWorkers(draft: DecisionDraft, event: Exclude<SchedulerEvent, { id: number }>): void {
@@ -129,7 +129,7 @@ function fillSlots(draft: DecisionDraft, queue: JobQueue): void {
     const admitted = update(draft, next, { slots: [...next.slots, queue] });
     if (queue !== retry?.queue) place(draft, admitted);
     else {
-      const fromMs = retry.waitsFrom === 'refusal' ? present(next.refusedMs, 'the time of the refusal') : facts.nowMs;
+      const fromMs = retry.waitsFrom === 'out-of-memory' ? present(next.outOfMemoryMs, 'a first attempt') : facts.nowMs;
       actions.push({ kind: 'reserve', isHigh: priority === 'high' });
       // The next decision looks at the ledger. Before the reservation is in it, another thread could still take that memory.
       update(draft, admitted, { stage: { name: 'memory', untilMs: fromMs + retry.waitMsMax }, dueMs: facts.nowMs });
@@ -137,8 +137,8 @@ function fillSlots(draft: DecisionDraft, queue: JobQueue): void {
   }
 }
 
-/** For a job that is due, or waits for a worker. */
-function review(draft: DecisionDraft, scheduled: ScheduledJob): void {
+/** Moves on a job that is due, or waits for a worker. A running job is due when it is stuck. */
+function advance(draft: DecisionDraft, scheduled: ScheduledJob): void {
   const { state, facts, actions } = draft;
   const { id, job, stage } = scheduled;
   if (stage.name === 'queued') return refuse(draft, scheduled, 'timeout');
@@ -147,6 +147,7 @@ function review(draft: DecisionDraft, scheduled: ScheduledJob): void {
     actions.push({ kind: 'stuck', id }, { kind: 'kill', worker: present(stage.worker, 'a query worker') });
     return void update(draft, scheduled, { dueMs: Infinity });
   }
+  // The job is a retry that waits for memory.
   const { queue, retry } = policyOf(job);
   if (facts.nowMs >= stage.untilMs || hasMemory(state, scheduled, facts))
     return enqueue(draft, scheduled, retry?.queuesAgain ? queue : undefined);
@@ -168,7 +169,7 @@ function hasMemory({ jobs, limits }: SchedulerState, { job }: ScheduledJob, fact
 
 function place(draft: DecisionDraft, scheduled: ScheduledJob): void {
   const placement = placementOf(draft, scheduled);
-  if (!placement) refuse(draft, scheduled, 'no-worker');
+  if (placement === 'refused') refuse(draft, scheduled, 'no-worker');
   else if (placement === 'replica') start(draft, scheduled, undefined);
   else if ('waitUntilMs' in placement)
     update(draft, scheduled, { stage: { name: 'worker' }, dueMs: placement.waitUntilMs });
@@ -177,7 +178,7 @@ function place(draft: DecisionDraft, scheduled: ScheduledJob): void {
 
 function start(draft: DecisionDraft, scheduled: ScheduledJob, worker: WorkerState | undefined): void {
   const { state, facts, actions } = draft;
-  const { id, job, refusedMs } = scheduled;
+  const { id, job, outOfMemoryMs } = scheduled;
   const { memory, priority } = policyOf(job);
   if (worker && makesBusy(scheduled) && loadOf(state, worker) === 0) worker.sinceMs = facts.nowMs;
   const dueMs = makesBusy(scheduled) ? facts.nowMs + queryTimeoutMs + queryStuckMs : Infinity;
@@ -188,7 +189,7 @@ function start(draft: DecisionDraft, scheduled: ScheduledJob, worker: WorkerStat
     kind: 'start',
     id,
     worker: worker?.id,
-    memoryLimit: refusedMs === undefined ? usualLimit : 'reserved',
+    memoryLimit: outOfMemoryMs === undefined ? usualLimit : 'reserved',
   });
 }
 

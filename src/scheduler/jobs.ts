@@ -25,7 +25,7 @@ export const memoryUses = ['client', 'rule', 'read'] as const;
 export type MemoryUse = (typeof memoryUses)[number];
 
 /**
- * How much a job may take. `share`: the budget divided by the most workers. `free`: all that is free, but a client leaves what retries
+ * How much a job may take. `share`: `shareBytesMax` of the budget. `free`: all that is free, but a client leaves what retries
  * have reserved. `reserved`: the job is a retry, and may take its own reservation too.
  */
 export type MemoryLimit = 'share' | 'free' | 'reserved';
@@ -41,19 +41,19 @@ export interface JobQueue {
 
 /** A job that has found too little memory frees all of it, and its slot. It gets one more attempt, for which memory is reserved. */
 export interface MemoryRetry {
-  /** The job that has its one slot has the reservation, and keeps both until it ends. */
+  /** This queue has one slot. The memory is reserved for the retry that holds it, until that ends. */
   readonly queue: JobQueue;
   /** After this time it starts with the memory that is free. It may well need less than a query may use. */
   readonly waitMsMax: number;
-  readonly waitsFrom: 'refusal' | 'reservation';
-  /** When it has the memory, it also needs a slot of its usual queue. */
+  readonly waitsFrom: 'out-of-memory' | 'reservation';
+  /** Whether it then needs a slot of its usual queue too. Otherwise it runs beyond that queue's concurrency. */
   readonly queuesAgain: boolean;
 }
 
 export interface JobPolicy {
   /**
-   * `high` gets memory before `normal`. `low` starts at once in an idle worker, or is refused. So does `preemptible`, which also leaves its
-   * worker idle, and is recalled when another job needs that worker or its processor.
+   * `high` gets memory before `normal`. `low` starts at once in an idle worker, or is refused. So does `preemptible`, whose worker still
+   * counts as idle. It is recalled when another job needs that worker or its processor, and then ends soon.
    */
   readonly priority: 'high' | 'normal' | 'low' | 'preemptible';
   /** Undefined: it never waits for a slot. */
@@ -78,27 +78,24 @@ const half = (activeMax: number): number => Math.max(1, activeMax >> 1);
 const one = (): number => 1;
 const ofClients = bounded((activeMax) => activeMax);
 
-/**
- * Rules and reads wait for memory only briefly, because the query that holds it may itself wait for another member. A large query moves to
- * the first worker, because the C allocator keeps freed buffers for the thread that has used them.
- */
+/** Rules and reads wait for memory only briefly, because the query that holds it may itself wait for another member. */
 export const jobPolicies = {
   'quick-rule': {
     priority: 'high',
     queue: unbounded(half),
     memory: { use: 'rule', first: 'free', further: 'free' },
-    retry: { queue: unbounded(one), waitMsMax: 5 * secondMs, waitsFrom: 'refusal', queuesAgain: true },
+    retry: { queue: unbounded(one), waitMsMax: 5 * secondMs, waitsFrom: 'out-of-memory', queuesAgain: true },
   },
   'slow-rule': {
     priority: 'high',
     queue: unbounded(half),
     memory: { use: 'rule', first: 'free', further: 'free' },
-    retry: { queue: unbounded(one), waitMsMax: 5 * secondMs, waitsFrom: 'refusal', queuesAgain: true },
+    retry: { queue: unbounded(one), waitMsMax: 5 * secondMs, waitsFrom: 'out-of-memory', queuesAgain: true },
   },
   read: {
     priority: 'high',
     memory: { use: 'read', first: 'free', further: 'share' },
-    retry: { queue: unbounded(one), waitMsMax: 3 * secondMs, waitsFrom: 'refusal', queuesAgain: false },
+    retry: { queue: unbounded(one), waitMsMax: 3 * secondMs, waitsFrom: 'out-of-memory', queuesAgain: false },
   },
   query: {
     priority: 'normal',

@@ -21,76 +21,87 @@ const openingMsMax = 2 * secondMs;
 /** A node with less memory for all its queries can't spare a worker for slow rules. */
 const budgetForSlowRulesMin = 512 * mib;
 
-/** Undefined: the job is refused. A job that waits is placed again after each event, and at `waitUntilMs`. */
-export type JobPlacement = WorkerState | 'replica' | { readonly waitUntilMs: number } | undefined;
+/** A job that waits is placed again after each event, and at `waitUntilMs`. */
+export type JobPlacement = WorkerState | 'replica' | 'refused' | { readonly waitUntilMs: number };
 
-export function placementOf(draft: DecisionDraft, { job, stage, refusedMs }: ScheduledJob): JobPlacement {
+export function placementOf(draft: DecisionDraft, { job, stage, outOfMemoryMs }: ScheduledJob): JobPlacement {
   const { state } = draft;
   const [first] = clientWorkers(state);
-  const isRetry = refusedMs !== undefined;
+  const isRetry = outOfMemoryMs !== undefined;
   switch (job.kind) {
     case 'report':
       // The first worker stays, and with it what it has worked out.
-      return first;
+      return first ?? 'refused';
     case 'query': {
       const { shareBytesMax, queryBytesMax } = state.limits.budget;
-      return isRetry && shareBytesMax < queryBytesMax ? first : leastBusy(state, true);
+      // A large query moves to the first worker, because the C allocator keeps freed buffers for the thread that has used them.
+      return (isRetry && shareBytesMax < queryBytesMax ? first : noteDelay(state, leastBusy(state))) ?? 'refused';
     }
     case 'quick-rule':
     case 'slow-rule': {
-      const usual = leastBusy(state, stage.name !== 'worker');
-      return usual && placementOfRule(draft, job.kind, usual);
+      const usual = leastBusy(state);
+      const isFirstTry = stage.name !== 'worker';
+      if (isFirstTry) noteDelay(state, usual);
+      return usual ? placementOfRule(draft, job.kind, usual) : 'refused';
     }
     case 'read': {
       const mayBorrow = first && !isRetry && job.replicaBusyMs >= heavyReplicaMs;
-      const spare = mayBorrow ? openSpares(draft, first.id, 1) : [];
+      const spare = mayBorrow ? requestSpares(draft, first.id, 1) : [];
       return spare.find(({ answersCount }) => answersCount === 0) ?? 'replica';
     }
     case 'steps':
-      return openSpares(draft, job.owner, 1)[0];
+      return requestSpares(draft, job.owner, 1)[0] ?? 'refused';
     case 'rows':
       return placementOfRows(draft, job);
   }
 }
 
-/** Among workers for clients: an open one before one that starts, then the fewest jobs, then the oldest. `isNew`: it counts the job. */
-function leastBusy(state: SchedulerState, isNew: boolean): WorkerState | undefined {
+/** Among workers for clients: an open one before one that starts, then the fewest jobs, then the oldest. */
+function leastBusy(state: SchedulerState): WorkerState | undefined {
   // The first worker is lent only if an older one has died meanwhile.
   const [first, ...further] = clientWorkers(state);
   if (!first) return undefined;
   const isBetter = (a: WorkerState, b: WorkerState): boolean =>
     a.isOpen === b.isOpen ? loadOf(state, a) < loadOf(state, b) : a.isOpen;
-  const chosen = further.reduce((best, each) => (!isLent(state, each) && isBetter(each, best) ? each : best), first);
-  if (isNew && loadOf(state, chosen) > 0) chosen.delayedCount++;
-  return chosen;
+  return further.reduce((best, each) => (!isLent(state, each) && isBetter(each, best) ? each : best), first);
 }
 
-function openSpares(draft: DecisionDraft, owner: WorkerId, wantedCount: number): WorkerState[] {
+/** Counts a job that finds this worker busy. If the worker stays busy, `adjustWorkers` starts another for each such job. */
+function noteDelay(state: SchedulerState, worker: WorkerState | undefined): WorkerState | undefined {
+  if (worker && loadOf(state, worker) > 0) worker.delayedCount++;
+  return worker;
+}
+
+/** The spare workers that are open. If too few are spare, it starts some for later jobs. */
+function requestSpares(draft: DecisionDraft, owner: WorkerId, wantedCount: number): WorkerState[] {
   wantWorkers(draft, owner, wantedCount);
   return spareBeside(draft.state, owner).filter(({ isOpen }) => isOpen);
 }
 
-/** A worker finishes one job before it begins the next. So a kind of rule gets a worker of its own if other kinds keep `usual` busy. */
+/**
+ * A worker finishes one job before it begins the next. So if other kinds keep `usual` busy, a rule briefly waits for it to become idle,
+ * then starts a worker for its own kind, and waits for that to open. If that is late too, the rule takes the first of both to respond.
+ */
 function placementOfRule(draft: DecisionDraft, kind: RuleKind, usual: WorkerState): JobPlacement {
   const { state, event, facts, actions } = draft;
   const ownWorker = (): WorkerState | undefined => state.workers.find(({ serves }) => serves === kind);
   const hasOtherKinds = runningIn(state, usual.id).some((each) => makesBusy(each) && each.job.kind !== kind);
   // Between two retries of large queries, their worker only looks idle.
   const hasQueuedRetry = state.jobs.some(
-    ({ job, stage, refusedMs }) => job.kind === 'query' && stage.name === 'queued' && refusedMs !== undefined,
+    ({ job, stage, outOfMemoryMs }) => job.kind === 'query' && stage.name === 'queued' && outOfMemoryMs !== undefined,
   );
   const isContended = hasOtherKinds || hasQueuedRetry;
   if (!ownWorker()) {
-    const pauseByMs = usual.sinceMs + busyMsMax;
-    if (hasOtherKinds && facts.nowMs < pauseByMs) return { waitUntilMs: pauseByMs };
-    const hasMemory = kind === 'quick-rule' || state.limits.budget.bytesMax >= budgetForSlowRulesMin;
-    if (isContended && hasMemory) startWorker(draft, kind);
+    const patientUntilMs = usual.sinceMs + busyMsMax;
+    if (hasOtherKinds && facts.nowMs < patientUntilMs) return { waitUntilMs: patientUntilMs };
+    const canAfford = kind === 'quick-rule' || state.limits.budget.bytesMax >= budgetForSlowRulesMin;
+    if (isContended && canAfford) startWorker(draft, kind);
   }
   const own = ownWorker();
   if (!own || (!isContended && loadOf(state, usual) < loadOf(state, own))) return usual;
   if (own.isOpen) return own;
   if (facts.nowMs < own.startedMs + openingMsMax) return { waitUntilMs: own.startedMs + openingMsMax };
-  // The rule now takes the worker that responds first. A busy one responds between two jobs.
+  // A busy worker responds to a ping between two jobs.
   if (event.kind === 'responded' && event.worker === usual.id) return usual;
   if (!usual.isPinged) actions.push({ kind: 'ping', worker: usual.id });
   usual.isPinged = true;
@@ -106,9 +117,9 @@ export const helpersOf = ({ jobs }: SchedulerState): ScheduledJob[] =>
 
 function placementOfRows(draft: DecisionDraft, { owner, wantedCount }: Extract<Job, { kind: 'rows' }>): JobPlacement {
   const { state } = draft;
-  const spare = openSpares(draft, owner, wantedCount);
+  const spare = requestSpares(draft, owner, wantedCount);
   const helpers = helpersOf(state);
   const ownCount = helpers.filter(({ job }) => job.kind === 'rows' && job.owner === owner).length;
-  if (ownCount >= wantedCount || helpers.length >= spareProcessorsOf(state)) return undefined;
-  return spare.find(({ id }) => runningIn(state, id).length === 0);
+  if (ownCount >= wantedCount || helpers.length >= spareProcessorsOf(state)) return 'refused';
+  return spare.find(({ id }) => runningIn(state, id).length === 0) ?? 'refused';
 }

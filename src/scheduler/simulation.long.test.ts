@@ -10,7 +10,7 @@ const bugs = {
     'nextOf(waiting, holders)',
     'waiting.reduce((a, b) => (a.id < b.id ? a : b))',
   ],
-  'rules without a worker of their own': ['scheduler/placement.ts', 'isContended && hasMemory', 'false'],
+  'rules without a worker of their own': ['scheduler/placement.ts', 'isContended && canAfford', 'false'],
   'a wait for memory without a limit': ['scheduler/decide.ts', 'facts.nowMs >= stage.untilMs', 'false'],
   'helpers that are never recalled': ['scheduler/decide.ts', 'helpers.length === 0', 'true'],
 } as const;

@@ -12,7 +12,10 @@ export interface SchedulerLimits {
   readonly budget: Readonly<Record<'bytesMax' | 'queryBytesMax' | 'shareBytesMax' | 'forSmallBytes', number>>;
 }
 
-/** A first attempt goes `queued`, `worker`, `running`. A retry goes `queued`, `memory`, and on from there. Stages may take no time. */
+/**
+ * A first attempt is `queued` for a slot, waits for a `worker`, and is then `running`. A retry is `queued`, waits for `memory`, and goes on
+ * from there. Stages may take no time.
+ */
 export type JobStage =
   | { readonly name: 'queued'; readonly queue: JobQueue }
   | { readonly name: 'memory'; readonly untilMs: number }
@@ -29,7 +32,7 @@ export interface ScheduledJob {
   /** The queues of which it holds a slot. */
   readonly slots: readonly JobQueue[];
   /** When it found too little memory. Undefined in its first attempt. */
-  readonly refusedMs?: number;
+  readonly outOfMemoryMs?: number;
   readonly isCancelled?: true;
 }
 
@@ -38,7 +41,7 @@ export interface WorkerState {
   /** A worker for rules gets only its kind of rule. One for clients gets every kind. */
   readonly serves: 'clients' | RuleKind;
   readonly startedMs: number;
-  /** It has responded once. Before that it waits for the compactor, which may be busy with a flush for minutes. */
+  /** It has responded once. Before that it waits for the list of data files, which a flush may delay for minutes. */
   isOpen: boolean;
   isPinged: boolean;
   /** When it last became busy or idle. */
@@ -56,7 +59,7 @@ export interface SchedulerState {
   /** The oldest first. The oldest one for clients is the *first worker*, and all others are *further workers*. */
   workers: WorkerState[];
   nextWorkerId: WorkerId;
-  /** When further workers were last needed. */
+  /** When further workers of any kind were last needed: one was started or wanted, or a job ended in a worker that was long busy. */
   neededMs: number;
   /** When to look for workers that can end. */
   reviewMs: number;

@@ -1,5 +1,6 @@
 // When a worker starts and ends. Each has its own heap, compiled code and caches, so a further one starts only if jobs would wait
-// noticeably. A worker is *busy* while it has a query, a rule, a report or steps, *lent* while it has a read, and otherwise *idle*.
+// noticeably. A worker is *busy* while it has a query, a rule, a report or steps, *lent* while it reads for another member,
+// and otherwise *idle*.
 import { gib, hourMs, minuteMs, secondMs } from '../base/index.ts';
 import { policyOf, type WorkerId } from './jobs.ts';
 import {
@@ -30,6 +31,7 @@ export const isIdle = (state: SchedulerState, worker: WorkerState): boolean =>
 export const clientWorkers = ({ workers }: SchedulerState): WorkerState[] =>
   workers.filter(({ serves }) => serves === 'clients');
 
+/** Does nothing beyond `workersMax`, which limits only the workers for clients. */
 export function startWorker({ state, facts: { nowMs }, actions }: DecisionDraft, serves: WorkerState['serves']): void {
   if (state.isClosed || (serves === 'clients' && clientWorkers(state).length >= state.limits.workersMax)) return;
   const id = state.nextWorkerId++;
