@@ -26,6 +26,7 @@ import { benchReplay } from './replay.ts';
 import { benchRestart } from './restart.ts';
 import { benchMemory } from './memory.ts';
 import { benchMerges } from './merges.ts';
+import { benchPartCheck } from './part-check.ts';
 import type { Peer } from './peer.ts';
 import { machine, ratioTable, type Row } from './report.ts';
 import { benchRewrites } from './rewrites.ts';
@@ -67,7 +68,7 @@ options:
   --only=NAME[,NAME]         timbala, prometheus, victoriametrics, mimir, thanos
   --scenario=PATTERN         of ingest, query, scrape, discovery, histograms, years, cluster, wide, backup and fill: those
                              whose name matches this regular expression, such as 'second load', 'head' or 'Q4'; backup has
-                             'one node' and 'five nodes', fill has 'join' and 'lost'
+                             'one node' and 'five nodes', fill has 'check', 'join', 'replace' and 'lost'
   --scale=FACTOR             0.1: a tenth of the load (default 1)
   --rounds=N                 interleaved rounds, of which the median counts (default 3)
   --connections=N            of the sender (default 4)
@@ -202,9 +203,10 @@ const ofClusters: Readonly<
     rows: await benchBackup(options, versions, new RegExp(flags.scenario, 'i')),
   }),
   async fill(options) {
-    const rows: Row[] = [];
-    for (const [name, bench] of Object.entries({ join: benchFill, lost: benchTakeover }))
-      if (new RegExp(flags.scenario, 'i').test(name)) rows.push(...(await bench(options, versions)));
+    const names = new RegExp(flags.scenario, 'i');
+    const rows = names.test('check') ? await benchPartCheck(options, versions) : [];
+    rows.push(...(await benchFill(options, versions, names)));
+    if (names.test('lost')) rows.push(...(await benchTakeover(options, versions)));
     return { servers: versionNames, rows };
   },
   import: async (options) => ({ servers: versionNames, rows: await benchImport(options, flags.prometheus, versions) }),

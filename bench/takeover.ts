@@ -9,16 +9,25 @@ import { alignedWindow, windowWidthsMs } from '../src/storage/windows.ts';
 import { bucketStatusOf } from '../test/support/bucket-gate.ts';
 import { LocalCluster, type LocalNode } from '../test/support/local-cluster.ts';
 import { removeDirectory } from '../test/support/processes.ts';
-import { makeHistory, untilFilled, writeParts } from './fill.ts';
-import type { Row } from './report.ts';
-import { type BenchOptions, loadEndMs, Measurements, turns, type Version } from './run.ts';
+import { startTimbala } from '../test/support/servers.ts';
+import { untilFilled } from './fill.ts';
+import { openClient } from './load/client.ts';
+import { generateLoad, loadDefaults } from './load/generator.ts';
+import { sendBody } from './load/sender.ts';
+import { seriesPerTarget } from './load/target.ts';
+import { post } from './node-calls.ts';
+import { progress, type Row } from './report.ts';
+import { type BenchOptions, loadEndMs, Measurements, scaled, turns, type Version } from './run.ts';
 
+const seriesCount = 1000;
+const historyDays = 32;
+const samplesPerBody = 20_000;
 const megabyte = 1e6;
 
 /** `--scale` changes the number of days. */
 export async function benchTakeover(options: BenchOptions, versions: readonly Version[]): Promise<Row[]> {
   const { startMs: endMs } = alignedWindow(loadEndMs - dayMs, windowWidthsMs.length - 1);
-  const history = await makeHistory(options, 'old-history', endMs);
+  const history = await makeHistory(options, endMs);
   const measurements = new Measurements();
   for (const { name, checkout } of turns('lost node', options.rounds, versions)) {
     const directory = join(options.workDirectory, name);
@@ -36,6 +45,36 @@ export async function benchTakeover(options: BenchOptions, versions: readonly Ve
     }
   }
   return measurements.rows();
+}
+
+/** Returns the data directory of a single node. */
+async function makeHistory({ workDirectory, seed, scale }: BenchOptions, endMs: number): Promise<string> {
+  const directory = join(workDirectory, 'old-history');
+  const durationMs = scaled(historyDays, scale) * dayMs;
+  progress(`fill: a node takes ${durationMs / dayMs} days of samples`);
+  const node = await startTimbala({ directory });
+  const client = openClient(node.url);
+  try {
+    const targetsCount = Math.ceil(seriesCount / seriesPerTarget);
+    const load = { ...loadDefaults, seed, targetsCount, samplesPerBody, shardsCount: 1 };
+    let sending: Promise<unknown> | undefined;
+    // The next body is made while the node stores the last one.
+    for (const { body } of generateLoad({ ...load, startMs: endMs - durationMs, durationMs })) {
+      await sending;
+      sending = sendBody(client, body);
+      await new Promise(setImmediate);
+    }
+    await sending;
+    await writeParts(node.url);
+  } finally {
+    await client.close();
+    await node.stop();
+  }
+  return join(directory, 'data');
+}
+
+async function writeParts(url: string): Promise<void> {
+  for (const step of ['flush', 'compact']) await post(url, `/internal/${step}`);
 }
 
 async function replaceNode(cluster: LocalCluster): Promise<[what: string, unit: string, value: number][]> {

@@ -107,6 +107,8 @@ export interface LocalClusterOptions extends Pick<LocalNodeOptions, 'checkout' |
   /** Each node gets a directory below it. */
   readonly directory: string;
   readonly nodesCount: number;
+  /** They name the nodes, and so decide what each owns. Undefined: any that are free. */
+  readonly gossipPorts?: readonly number[];
 }
 
 /** Nodes are labelled A, B, C, … in the order in which they were added. */
@@ -134,7 +136,7 @@ export class LocalCluster {
   /** Starts all nodes at once. */
   static async spawn(options: LocalClusterOptions): Promise<LocalCluster> {
     const cluster = new LocalCluster(options);
-    const ports = await freePorts(options.nodesCount);
+    const ports = options.gossipPorts ?? (await freePorts(options.nodesCount));
     const peers = ports.map((port) => `${host}:${port}`);
     try {
       for (const port of ports) await cluster.#prepare(port, peers);
