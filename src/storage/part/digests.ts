@@ -13,6 +13,12 @@ export function partitionOf(fingerprint: Uint8Array): number {
   return present(fingerprint[0], 'fingerprint') | (present(fingerprint[1], 'fingerprint') << 8);
 }
 
+/** The contents of a DigestTable as plain data: for each partition a count, and four words of a sum. */
+export interface DigestColumns {
+  readonly counts: Float64Array;
+  readonly words: Uint32Array;
+}
+
 /** Adds up the digests of many series. The sums are kept in a typed array, because each addition would leave an old bigint as garbage. */
 export class DigestTable {
   readonly #counts = new Float64Array(partitionsCount);
@@ -39,6 +45,15 @@ export class DigestTable {
       this.#words[4 * partition + i] = total;
       carry = total > 0xffff_ffff ? 1 : 0;
     }
+  }
+
+  get columns(): DigestColumns {
+    return { counts: this.#counts, words: this.#words };
+  }
+
+  addColumns({ counts, words }: DigestColumns): void {
+    for (const [partition, count] of counts.entries())
+      if (count > 0) this.addWords(partition, count, words.subarray(4 * partition, 4 * partition + 4));
   }
 
   #count(partition: number, count: number): void {

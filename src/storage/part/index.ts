@@ -42,7 +42,7 @@ export {
   type RewriteTerms,
 } from './mismatch.ts';
 export { openPart, Part } from './part.ts';
-export { type Flaws, logLacking, WrongSamples } from './part-check.ts';
+export { checkSeries, type Flaws, logLacking, type SeriesFindings, WrongSamples } from './part-check.ts';
 export { PartCopy, type PartCopyOptions } from './part-copy.ts';
 export { PartWriter } from './part-writer.ts';
 export { getsRollups } from './rollup-writer.ts';

@@ -1,11 +1,13 @@
 // Decodes all samples of a part, and compares them with its digests and with all that is derived from them.
 //
 // Wrong samples are damage. Wrong derived data is not: rollups, postings, flags and times can be made again from the samples.
-import { errorMessage, hasCode, TimbalaError } from '../../base/index.ts';
+//
+// Threads can share the check of one part: each reads some series, and one of them then judges the findings of all.
+import { assert, errorMessage, hasCode, TimbalaError } from '../../base/index.ts';
 import { type Labels, SampleBuffer } from '../../model/index.ts';
 import type { Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
-import { DigestTable, partitionOf } from './digests.ts';
+import { type DigestColumns, DigestTable, partitionOf } from './digests.ts';
 import { PartitionColumn } from './partitions.ts';
 import { RollupCheck, type WithRollups } from './rollup-check.ts';
 import type { PartitionDigest, PartMeta } from './types.ts';
@@ -55,62 +57,136 @@ export function logLacking(log: Log, { minTimeMs, maxTimeMs }: PartMeta, { lacki
   if (lacking) log.warn('histograms-missing', { ...lacking, fromMs: minTimeMs, toMs: maxTimeMs });
 }
 
-/** Series in one step of a check, which then takes its thread for about a millisecond. */
+/** What the series of a check have shown, beside their digests. The texts are about the first series with such a fault. */
+interface Tally {
+  readonly unreadable: Set<number>;
+  readonly withLacking: Set<number>;
+  readonly withWrongRollups: Set<number>;
+  lacking?: Flaws['lacking'];
+  readError?: string | undefined;
+  wrongFlags?: string | undefined;
+  wrongRollups?: string | undefined;
+  samplesCount: number;
+  bodiesCount: number;
+  minTimeMs: number;
+  maxTimeMs: number;
+}
+
+/** Of consecutive series. It is plain data, which may cross threads. */
+export interface SeriesFindings {
+  /** The position of the first series. */
+  readonly from: number;
+  /** That of each series. */
+  readonly partitions: Uint16Array;
+  readonly digests: DigestColumns;
+  readonly tally: Tally;
+}
+
+/** A step of a check ends after this many series or samples. It then takes its thread for about a millisecond. */
 const seriesPerStep = 16;
+const samplesPerStep = 65_536;
 const partitionsPerStep = 64;
 
-/** Each step yields 0, because `Part.verifying` has counted all bytes before. Throws WrongSamples, and PART_CORRUPT for the index. */
-export function* checkSamples(part: CheckedPart): Generator<number, Flaws, undefined> {
-  const check = new PartCheck(part);
-  for (let position = 0; position < part.meta.seriesCount; position++) {
-    if (position % seriesPerStep === seriesPerStep - 1) yield 0;
-    check.add(position);
-  }
+/**
+ * `earlier`: the findings of the first series, or of all, without a gap. Those series are not read again. Each step yields 0, because
+ * `Part.verifying` has counted all bytes before. Throws WrongSamples, and PART_CORRUPT for the index.
+ */
+export function* checkSamples(
+  part: CheckedPart,
+  earlier: readonly SeriesFindings[] = [],
+): Generator<number, Flaws, undefined> {
+  const check = new PartCheck(part, 0);
+  for (const findings of earlier) check.take(findings);
+  yield* check.readUntil(part.meta.seriesCount);
   check.assertSamples();
-  return { lacking: check.lacking, derived: yield* check.wrongDerived() };
+  return { lacking: check.findings.tally.lacking, derived: yield* check.wrongDerived() };
+}
+
+/** Reads the series at the positions [from, to) for a later `checkSamples`. Throws PART_CORRUPT for the index. */
+export function* checkSeries(
+  part: CheckedPart,
+  from: number,
+  to: number,
+): Generator<number, SeriesFindings, undefined> {
+  const check = new PartCheck(part, from);
+  yield* check.readUntil(to);
+  return check.findings;
 }
 
 class PartCheck {
-  lacking: Flaws['lacking'];
   readonly #part: CheckedPart;
+  readonly #from: number;
   readonly #samples = new SampleBuffer();
   readonly #digests = new DigestTable();
   readonly #partitions = new PartitionColumn();
   readonly #rollups: RollupCheck;
-  readonly #unreadable = new Set<number>();
-  readonly #withLacking = new Set<number>();
-  readonly #withWrongRollups = new Set<number>();
-  #readError: string | undefined;
-  #wrongFlags: string | undefined;
-  #wrongRollups: string | undefined;
-  #samplesCount = 0;
-  #bodiesCount = 0;
-  #minTimeMs = Infinity;
-  #maxTimeMs = -Infinity;
+  readonly #tally: Tally = {
+    unreadable: new Set(),
+    withLacking: new Set(),
+    withWrongRollups: new Set(),
+    samplesCount: 0,
+    bodiesCount: 0,
+    minTimeMs: Infinity,
+    maxTimeMs: -Infinity,
+  };
 
-  constructor(part: CheckedPart) {
+  constructor(part: CheckedPart, from: number) {
     this.#part = part;
+    this.#from = from;
     this.#rollups = new RollupCheck(part);
   }
 
-  add(position: number): void {
-    const [part, samples] = [this.#part, this.#samples];
+  get findings(): SeriesFindings {
+    return { from: this.#from, partitions: this.#partitions.all, digests: this.#digests.columns, tally: this.#tally };
+  }
+
+  get #nextPosition(): number {
+    return this.#from + this.#partitions.all.length;
+  }
+
+  take({ from, partitions, digests, tally: other }: SeriesFindings): void {
+    assert(from === this.#nextPosition, 'a check leaves no series out');
+    for (const partition of partitions) this.#partitions.add(partition);
+    this.#digests.addColumns(digests);
+    const tally = this.#tally;
+    for (const name of ['unreadable', 'withLacking', 'withWrongRollups'] as const)
+      for (const partition of other[name]) tally[name].add(partition);
+    for (const name of ['readError', 'wrongFlags', 'wrongRollups'] as const) tally[name] ??= other[name];
+    if (other.lacking) this.#addLacking(other.lacking.count, other.lacking.series);
+    tally.samplesCount += other.samplesCount;
+    tally.bodiesCount += other.bodiesCount;
+    tally.minTimeMs = Math.min(tally.minTimeMs, other.minTimeMs);
+    tally.maxTimeMs = Math.max(tally.maxTimeMs, other.maxTimeMs);
+  }
+
+  *readUntil(end: number): Generator<number, void, undefined> {
+    for (let position = this.#nextPosition; position < end;) {
+      const stepEnd = Math.min(end, position + seriesPerStep);
+      const samplesEnd = this.#tally.samplesCount + samplesPerStep;
+      while (position < stepEnd && this.#tally.samplesCount < samplesEnd) this.#add(position++);
+      if (position < end) yield 0;
+    }
+  }
+
+  #add(position: number): void {
+    const [part, samples, tally] = [this.#part, this.#samples, this.#tally];
     const fingerprint = part.fingerprint(position);
     const partition = partitionOf(fingerprint);
     this.#partitions.add(partition);
-    if (!this.#read(position)) return void this.#unreadable.add(partition);
+    if (!this.#read(position)) return void tally.unreadable.add(partition);
     const { timestampsMs, values, count } = samples;
     this.#digests.addWords(partition, count, part.kernel.digestWordsOf(fingerprint, timestampsMs, values, count));
-    this.#samplesCount += count;
-    this.#minTimeMs = Math.min(this.#minTimeMs, timestampsMs[0] as number);
-    this.#maxTimeMs = Math.max(this.#maxTimeMs, timestampsMs[count - 1] as number);
+    tally.samplesCount += count;
+    tally.minTimeMs = Math.min(tally.minTimeMs, timestampsMs[0] as number);
+    tally.maxTimeMs = Math.max(tally.maxTimeMs, timestampsMs[count - 1] as number);
     if (part.hasBodies(position)) this.#countBodies(position, partition);
-    if (!part.flagsAllStale(position, samples))
-      this.#wrongFlags ??= `a stale marker of ${this.#nameOf(position)} has no flag`;
     if (part.hasRollups && !this.#rollups.areRight(position, samples)) {
-      this.#wrongRollups ??= `the rollups of ${this.#nameOf(position)} are not those of its samples`;
-      this.#withWrongRollups.add(partition);
+      tally.wrongRollups ??= `the rollups of ${this.#nameOf(position)} are not those of its samples`;
+      tally.withWrongRollups.add(partition);
     }
+    // A stale marker is a NaN, so there is none among the values that the check of rollups has found finite.
+    if (samples.holdsStale(this.#rollups.finiteCount, count) && !part.flagsAllStale(position, samples))
+      tally.wrongFlags ??= `a stale marker of ${this.#nameOf(position)} has no flag`;
   }
 
   #nameOf(position: number): string {
@@ -124,7 +200,7 @@ class PartCheck {
       return true;
     } catch (error) {
       if (!hasCode(error, 'PART_CORRUPT')) throw error;
-      this.#readError ??= errorMessage(error);
+      this.#tally.readError ??= errorMessage(error);
       return false;
     }
   }
@@ -133,38 +209,42 @@ class PartCheck {
     const samples = this.#samples;
     let lackingCount = 0;
     for (let i = 0; i < samples.count; i++) if (!samples.bodies?.of(samples, i)) lackingCount++;
-    this.#bodiesCount += samples.count - lackingCount;
+    this.#tally.bodiesCount += samples.count - lackingCount;
     if (lackingCount === 0) return;
-    this.#withLacking.add(partition);
-    const { count = 0, series = this.#nameOf(position) } = this.lacking ?? {};
-    this.lacking = { count: count + lackingCount, series };
+    this.#tally.withLacking.add(partition);
+    this.#addLacking(lackingCount, this.#nameOf(position));
+  }
+
+  #addLacking(addedCount: number, name: string): void {
+    const { count = 0, series = name } = this.#tally.lacking ?? {};
+    this.#tally.lacking = { count: count + addedCount, series };
   }
 
   assertSamples(): void {
     const part = this.#part;
+    const { unreadable, withLacking, readError, samplesCount, bodiesCount } = this.#tally;
     const differing = this.#digests.differingFrom(part.digests());
     // A body that no sample stands for is a wrong one. Otherwise those that lack were never stored.
-    const hasWrongBodies = this.#bodiesCount !== part.bodiesCount;
-    const wrong = [...differing, ...this.#unreadable, ...(hasWrongBodies ? this.#withLacking : [])];
+    const hasWrongBodies = bodiesCount !== part.bodiesCount;
+    const wrong = [...differing, ...unreadable, ...(hasWrongBodies ? withLacking : [])];
     const what =
-      this.#readError ??
+      readError ??
       (differing.length > 0 ? 'the digests of its pages are not those that it says' : undefined) ??
       (hasWrongBodies ? 'its histograms or exemplars are not those of its samples' : undefined) ??
-      (this.#samplesCount === part.meta.samplesCount
+      (samplesCount === part.meta.samplesCount
         ? undefined
-        : `${this.#samplesCount} samples, meta.json says ${part.meta.samplesCount}`);
+        : `${samplesCount} samples, meta.json says ${part.meta.samplesCount}`);
     if (what !== undefined) throw new WrongSamples(part.directory, what, wrong);
   }
 
   *wrongDerived(): Generator<number, WrongDerived | undefined, undefined> {
-    const { minTimeMs, maxTimeMs } = this.#part.meta;
-    if (minTimeMs !== this.#minTimeMs || maxTimeMs !== this.#maxTimeMs)
+    const { meta } = this.#part;
+    const { minTimeMs, maxTimeMs, wrongFlags, wrongRollups, withWrongRollups } = this.#tally;
+    if (minTimeMs !== meta.minTimeMs || maxTimeMs !== meta.maxTimeMs)
       return { reason: 'its first or last time is not that of its samples' };
-    const reason = this.#wrongFlags ?? (yield* this.#wrongPartitions()) ?? (yield* this.#part.wrongPostings());
+    const reason = wrongFlags ?? (yield* this.#wrongPartitions()) ?? (yield* this.#part.wrongPostings());
     if (reason !== undefined) return { reason };
-    return this.#wrongRollups === undefined
-      ? undefined
-      : { reason: this.#wrongRollups, ofRollups: [...this.#withWrongRollups] };
+    return wrongRollups === undefined ? undefined : { reason: wrongRollups, ofRollups: [...withWrongRollups] };
   }
 
   /** Goes by partitions, so that each leaf is decoded once. In the order of series, a large part's leaves would not stay in the cache. */

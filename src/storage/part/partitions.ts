@@ -14,6 +14,11 @@ export class PartitionColumn {
   #partitions = new Uint16Array(64);
   #count = 0;
 
+  /** A view, valid until the next `add`. */
+  get all(): Uint16Array {
+    return this.#partitions.subarray(0, this.#count);
+  }
+
   add(partition: number): void {
     if (this.#count === this.#partitions.length) {
       const grown = new Uint16Array(2 * this.#count);
@@ -39,10 +44,7 @@ export class PartitionColumn {
   /** By partition. A counting sort walks over all partitions, which pays only for many series. */
   #sortedPositions(): Uint32Array {
     if (this.#count < countedSeriesMin) {
-      const keys = Uint32Array.from(
-        this.#partitions.subarray(0, this.#count),
-        (partition, position) => (partition << 16) | position,
-      );
+      const keys = Uint32Array.from(this.all, (partition, position) => (partition << 16) | position);
       return keys.sort().map((key) => key & 0xffff);
     }
     const next = new Uint32Array(partitionsCount + 1);

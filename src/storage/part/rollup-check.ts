@@ -1,6 +1,16 @@
 // Compares the rollups that queries get of a series with its samples. A missing rollup is no fault: queries then read the samples.
+//
+// Each field is read as a query reads it. The samples of a rollup are gone through only once, for the first field that has it. Of the
+// writer's code, only `sumOf` is used, because a sum must be rounded in the same way.
 import { hasCode } from '../../base/index.ts';
-import { rollupAt, type RollupField, rollupFields, Rollups, type SampleBuffer } from '../../model/index.ts';
+import {
+  rollupAt,
+  type RollupField,
+  rollupFields,
+  Rollups,
+  rollupWidth,
+  type SampleBuffer,
+} from '../../model/index.ts';
 import { sumOf } from './rollup-writer.ts';
 import { lowerBound } from './slots.ts';
 import type { TimeInterval } from './types.ts';
@@ -11,18 +21,32 @@ export interface WithRollups {
 
 const allTime = { startMs: -Infinity, endMs: Infinity };
 
-/** The samples of a rollup, with the indexes [from, to). `fields`: undefined where no rollup may give that field. */
-interface Run {
-  readonly from: number;
-  readonly to: number;
-  readonly fields: Readonly<Record<RollupField, number | undefined>>;
-}
+/** The numbers of a *run*, the samples of one rollup. A field that no rollup of these samples may give is NaN, which equals nothing. */
+const runAt = {
+  firstMs: 0,
+  lastMs: 1,
+  gapMinMs: 2,
+  gapMaxMs: 3,
+  last: 4,
+  first: 5,
+  counter: 6,
+  min: 7,
+  max: 8,
+  sum: 9,
+} as const;
+const runWidth = 10;
 
 export class RollupCheck {
+  /** After `areRight`: at least so many of the first values are finite. */
+  finiteCount = 0;
   readonly #part: WithRollups;
   readonly #rollups = new Rollups();
-  /** Those of the present series, by their first timestamp. */
-  readonly #runs = new Map<number, Run>();
+  /** The runs of the present series whose times have been compared. They ascend, unless an earlier field has lacked a rollup. */
+  #runs = new Float64Array(0);
+  #runsEnd = 0;
+  /** The index of the sample after the last run, where the next one usually begins. */
+  #nextFrom = 0;
+  #constant = { value: NaN, count: 0, sum: NaN };
 
   constructor(part: WithRollups) {
     this.#part = part;
@@ -30,76 +54,135 @@ export class RollupCheck {
 
   /** `samples`: all of the series. */
   areRight(position: number, samples: SampleBuffer): boolean {
-    const rollups = this.#rollups;
-    this.#runs.clear();
+    this.#runsEnd = this.finiteCount = 0;
     try {
-      for (const field of rollupFields) {
-        this.#part.readRollups(position, allTime, field, rollups);
-        for (let index = 0; index < rollups.count; index++) if (!this.#isRight(index, field, samples)) return false;
-      }
+      return rollupFields.every((field) => {
+        this.#part.readRollups(position, allTime, field, this.#rollups);
+        return this.#isFieldRight(runAt[field], samples);
+      });
     } catch (error) {
       if (!hasCode(error, 'PART_CORRUPT')) throw error;
       return false;
     }
+  }
+
+  #isFieldRight(fieldAt: number, samples: SampleBuffer): boolean {
+    const { numbers, count } = this.#rollups;
+    const knownEnd = this.#runsEnd;
+    const runs = this.#reserveRuns(count);
+    for (let at = 0, next = 0; at < count * rollupWidth; at += rollupWidth) {
+      const firstMs = numbers[at + rollupAt.firstMs] as number;
+      while (next < knownEnd && (runs[next + runAt.firstMs] as number) < firstMs) next += runWidth;
+      const isKnown = next < knownEnd && runs[next + runAt.firstMs] === firstMs;
+      const run = isKnown ? next : this.#runsEnd;
+      if (!isKnown && !this.#addRun(at, samples)) return false;
+      const isRight = samples.bodies
+        ? this.#hasHistogram(samples, firstMs) && this.#hasHistogram(samples, runs[run + runAt.lastMs] as number)
+        : isSame(numbers[at + rollupAt.field] as number, runs[run + fieldAt] as number) &&
+          isSame(numbers[at + rollupAt.last] as number, runs[run + runAt.last] as number);
+      if (!isRight) return false;
+    }
     return true;
   }
 
-  #isRight(index: number, field: RollupField, samples: SampleBuffer): boolean {
-    const rollups = this.#rollups;
-    const firstMs = rollups.get(index, rollupAt.firstMs);
-    const run = this.#runs.get(firstMs) ?? this.#runOf(index, samples);
-    if (!run) return false;
-    if (samples.bodies) return this.#hasHistogram(samples, run.from) && this.#hasHistogram(samples, run.to - 1);
+  #reserveRuns(count: number): Float64Array {
+    const needed = this.#runsEnd + count * runWidth;
+    if (needed > this.#runs.length) {
+      const runs = new Float64Array(2 * needed);
+      runs.set(this.#runs);
+      this.#runs = runs;
+    }
+    return this.#runs;
+  }
+
+  /** `at`: where the rollup's numbers begin. False if its times are not those of samples. */
+  #addRun(at: number, samples: SampleBuffer): boolean {
+    const { timestampsMs, values, count } = samples;
+    const { numbers } = this.#rollups;
+    const runs = this.#runs;
+    const run = this.#runsEnd;
+    const firstMs = numbers[at + rollupAt.firstMs] as number;
+    const from =
+      timestampsMs[this.#nextFrom] === firstMs ? this.#nextFrom : lowerBound(timestampsMs, 0, count, firstMs);
+    const storedCount = numbers[at + rollupAt.count] as number;
+    if (!(Number.isInteger(storedCount) && storedCount > 0 && from + storedCount <= count)) return false;
+    const to = (this.#nextFrom = (from + storedCount) | 0);
+    measureRun(samples, from | 0, to, runs, run);
+    runs[run + runAt.sum] = this.#sumOf(values, from | 0, to, run);
+    this.#runsEnd += runWidth;
+    if (from === this.finiteCount && !Number.isNaN(runs[run + runAt.min])) this.finiteCount = to;
     return (
-      Object.is(rollups.get(index, rollupAt.field), run.fields[field]) &&
-      Object.is(rollups.get(index, rollupAt.last), samples.values[run.to - 1])
+      firstMs === runs[run + runAt.firstMs] &&
+      numbers[at + rollupAt.lastMs] === runs[run + runAt.lastMs] &&
+      numbers[at + rollupAt.beforeLastMs] === timestampsMs[Math.max(from, to - 2)] &&
+      numbers[at + rollupAt.gapMinMs] === runs[run + runAt.gapMinMs] &&
+      numbers[at + rollupAt.gapMaxMs] === runs[run + runAt.gapMaxMs] &&
+      (from === 0 || (numbers[at + rollupAt.fromMs] as number) > (timestampsMs[from - 1] as number))
     );
   }
 
-  /** Undefined if the times of the rollup are not those of samples. */
-  #runOf(index: number, samples: SampleBuffer): Run | undefined {
-    const { timestampsMs, values, count } = samples;
-    const stored = (offset: number): number => this.#rollups.get(index, offset);
-    const from = lowerBound(timestampsMs, 0, count, stored(rollupAt.firstMs));
-    const to = from + stored(rollupAt.count);
-    if (!(to > from && to <= count)) return undefined;
-    let [gapMinMs, gapMaxMs] = [to - from > 1 ? Infinity : 0, 0];
-    for (let i = from + 1; i < to; i++) {
-      const gapMs = (timestampsMs[i] as number) - (timestampsMs[i - 1] as number);
-      if (gapMs < gapMinMs) gapMinMs = gapMs;
-      if (gapMs > gapMaxMs) gapMaxMs = gapMs;
-    }
-    const isRight =
-      stored(rollupAt.firstMs) === timestampsMs[from] &&
-      stored(rollupAt.lastMs) === timestampsMs[to - 1] &&
-      stored(rollupAt.beforeLastMs) === timestampsMs[Math.max(from, to - 2)] &&
-      stored(rollupAt.gapMinMs) === gapMinMs &&
-      stored(rollupAt.gapMaxMs) === gapMaxMs &&
-      (from === 0 || stored(rollupAt.fromMs) > (timestampsMs[from - 1] as number));
-    if (!isRight) return undefined;
-    const run = { from, to, fields: fieldsOf(values, from, to) };
-    this.#runs.set(timestampsMs[from] as number, run);
-    return run;
+  /** Most series are constant for hours, and so many equal values always have the same sum. */
+  #sumOf(values: Float64Array, from: number, to: number, run: number): number {
+    const min = this.#runs[run + runAt.min] as number;
+    if (Number.isNaN(min)) return NaN;
+    if (min !== this.#runs[run + runAt.max]) return sumOf(values, from, to - 1) ?? NaN;
+    if (min !== this.#constant.value || to - from !== this.#constant.count)
+      this.#constant = { value: min, count: to - from, sum: sumOf(values, from, to - 1) ?? NaN };
+    return this.#constant.sum;
   }
 
-  #hasHistogram(samples: SampleBuffer, index: number): boolean {
-    const stored = this.#rollups.histograms.get(samples.timestampsMs[index] as number);
-    const body = samples.bodies?.of(samples, index);
+  #hasHistogram(samples: SampleBuffer, timestampMs: number): boolean {
+    const stored = this.#rollups.histograms.get(timestampMs);
+    const body = samples.bodies?.of(samples, lowerBound(samples.timestampsMs, 0, samples.count, timestampMs));
     return stored !== undefined && body !== undefined && Buffer.compare(stored, body) === 0;
   }
 }
 
-function fieldsOf(values: Float64Array, from: number, to: number): Run['fields'] {
+/** It tells 0 from −0, and is false for NaN. */
+const isSame = (a: number, b: number): boolean => a === b && (a !== 0 || Object.is(a, b));
+
+/** Writes what the samples [from, to) give, but for their sum, into the run that begins at `run`. One loop is much faster than two. */
+function measureRun(
+  { timestampsMs, values }: SampleBuffer,
+  from: number,
+  to: number,
+  runs: Float64Array,
+  run: number,
+): void {
   const first = values[from] as number;
-  let [min, max, previous, hasFallen] = [first, first, first, false];
-  for (let i = from; i < to; i++) {
+  let timeMs = timestampsMs[from] as number;
+  let gapMinMs = to - from > 1 ? Infinity : 0;
+  let gapMaxMs = 0;
+  let lastGapMs = NaN;
+  let last = first;
+  let min = first;
+  let max = first;
+  let counter = first;
+  for (let i = from + 1; i < to; i++) {
+    const nextMs = timestampsMs[i] as number;
+    const gapMs = nextMs - timeMs;
+    timeMs = nextMs;
+    if (gapMs !== lastGapMs) {
+      if (gapMs < gapMinMs) gapMinMs = gapMs;
+      if (gapMs > gapMaxMs) gapMaxMs = gapMs;
+      lastGapMs = gapMs;
+    }
     const value = values[i] as number;
-    if (!Number.isFinite(value))
-      return { first: undefined, counter: undefined, min: undefined, max: undefined, sum: undefined };
-    if (value < min) min = value;
+    if (value === last) continue;
+    if (value < last) counter = NaN;
+    // No later value is less than a NaN, so it stays.
+    if (value < min || Number.isNaN(value)) min = value;
     if (value > max) max = value;
-    if (value < previous) hasFallen = true;
-    previous = value;
+    last = value;
   }
-  return { first, counter: hasFallen ? undefined : first, min, max, sum: sumOf(values, from, to - 1) };
+  runs[run + runAt.firstMs] = timestampsMs[from] as number;
+  runs[run + runAt.lastMs] = timeMs;
+  runs[run + runAt.gapMinMs] = gapMinMs;
+  runs[run + runAt.gapMaxMs] = gapMaxMs;
+  runs[run + runAt.last] = values[to - 1] as number;
+  runs[run + runAt.first] = first;
+  runs[run + runAt.counter] = counter;
+  runs[run + runAt.min] = min;
+  runs[run + runAt.max] = max;
+  if (!Number.isFinite(min) || !Number.isFinite(max)) runs.fill(NaN, run + runAt.last, run + runWidth);
 }

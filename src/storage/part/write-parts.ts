@@ -21,6 +21,8 @@ export interface PartsTarget {
   /** The number of the job or piece, and the directories that it has so far. The new ones are added. */
   readonly owner: number;
   readonly directories: string[];
+  /** Where the positions of its parts begin, if the owner has others too. */
+  readonly firstIndex?: number;
   /** Is asked for each part. */
   readonly indexBytesMax: () => number;
   /** Has each writer while it works. */
@@ -37,9 +39,9 @@ export function* writeParts(
   options: PartsOptions,
   source: SeriesSource | CopySource,
 ): Steps<void> {
-  const { disk, log, checker, owner, directories, check } = target;
+  const { disk, log, checker, owner, directories, firstIndex = 0, check } = target;
   for (let { labelRange } = options; ;) {
-    const directory = unfinishedDirectory(owner, directories.length);
+    const directory = unfinishedDirectory(owner, firstIndex + directories.length);
     const summary = yield* writeOne(target, directory, { ...options, ...(labelRange && { labelRange }) }, source);
     if (!summary) return;
     directories.push(directory);
