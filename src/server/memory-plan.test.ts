@@ -12,7 +12,9 @@ function sumOf(plan: ReturnType<typeof planMemory>): number {
   const ofWrites = 2 * plan.headBytesMax + (1 + plan.frontsCount) * plan.seriesCacheBytesMax + plan.pendingBytesMax;
   const writingCount = plan.writersCount === 0 ? 1 : Math.max(2, plan.writersCount);
   const ofParts = writingCount * (plan.partIndexBytesMax + plan.mergeCacheBytesMax) + plan.writersCount * 32 * mib;
-  return ofWrites + ofParts + plan.queryWorkersMax * ofWorker + plan.queryBudget.bytesMax;
+  // The piece worker and the share worker may both have helpers.
+  const ofHelpers = 2 * plan.pieceHelpersCount * (32 * mib + plan.pieceCacheBytesMax);
+  return ofWrites + ofParts + ofHelpers + plan.queryWorkersMax * ofWorker + plan.queryBudget.bytesMax;
 }
 
 test('the parts of a plan leave memory for the node itself, whatever the limit and the processors', () => {
@@ -111,6 +113,13 @@ test('writers get a third of the processors, as far as there is memory for them'
   const counts = [1, 2, 3, 8, 32].map((processorsCount) => planMemory(64 * gib, processorsCount).writersCount);
   assert.deepEqual(counts, [0, 0, 1, 2, 10]);
   assert.deepEqual([planMemory(gib, 32).writersCount, planMemory(4 * gib, 32).writersCount], [0, 4]);
+});
+
+test('pieces get a thread for each processor, as far as there is memory for them', () => {
+  const planned = (memoryGib: number, processorsCount: number): number =>
+    1 + planMemory(memoryGib * gib, processorsCount, true).pieceHelpersCount;
+  assert.deepEqual([planned(24, 1), planned(24, 2), planned(26, 4), planned(64, 8)], [1, 2, 4, 8]);
+  assert.deepEqual([planned(1, 32), planned(2, 3), planned(5, 3), planned(16, 16)], [1, 1, 2, 7]);
 });
 
 test('a decoder with a full cache stays well below the size at which V8 collects garbage without a pause', () => {

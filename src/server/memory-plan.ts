@@ -19,6 +19,7 @@ export type HeapRole =
   | 'replica'
   | 'pieces'
   | 'shares'
+  | 'piece-helper'
   | 'gossip'
   | 'query'
   | 'otlp'
@@ -79,6 +80,8 @@ export interface MemoryPlan {
   /** The same two for pieces of filling, and again for backups. Those that fill this one have a cache of this size, too. */
   readonly pieceIndexBytesMax: number;
   readonly pieceCacheBytesMax: number;
+  /** Further threads that check and copy parts for each of these two, at most. Each has such a cache, and they share that index. */
+  readonly pieceHelpersCount: number;
   readonly queryWorkersMax: number;
   /** Queries that are evaluated at the same time. Others wait. */
   readonly queriesActiveMax: number;
@@ -124,6 +127,7 @@ const shares = {
   mergeCache: 0.03,
   pieceIndex: 0.03,
   pieceCache: 0.01,
+  pieceHelpers: 0.025,
   queries: 0.3,
   forward: 0.05,
   forwardWaiting: 0.005,
@@ -131,7 +135,7 @@ const shares = {
 
 /** Above this, most other parts have their full size, and memory is there for series. */
 const largeBytes = 16 * gib;
-const largeShares = { head: 0.3, queries: 0.2 };
+const largeShares = { head: 0.3, queries: 0.2, pieceHelpers: 0.005 };
 
 /** The rest is for code, for a result that has just arrived, and for a report. */
 const rulesShareOfHeap = 0.75;
@@ -251,6 +255,21 @@ function planWriters(
   };
 }
 
+function planPieces(
+  spareBytes: number,
+  helpersBytes: number,
+  processorsCount: number,
+): Pick<MemoryPlan, 'pieceIndexBytesMax' | 'pieceCacheBytesMax' | 'pieceHelpersCount'> {
+  const pieceCacheBytesMax = Math.floor(Math.min(32 * mib, shares.pieceCache * spareBytes));
+  const affordedCount = Math.floor(helpersBytes / (writerIdleBytes + pieceCacheBytesMax));
+  return {
+    pieceIndexBytesMax: Math.floor(Math.min(2 * gib, shares.pieceIndex * spareBytes)),
+    pieceCacheBytesMax,
+    // Helpers have the lowest priority, so they may take every processor that is idle.
+    pieceHelpersCount: Math.min(processorsCount - 1, affordedCount),
+  };
+}
+
 /** Decoding takes about twice as long as the rest of the ingester's work. More fronts would only cost memory. */
 const frontsCountMax = 3;
 const processorsPerFront = 4;
@@ -295,7 +314,8 @@ export function planMemory(
   const writers = planWriters(spareBytes, processorsCount, lanes.lanesCount);
   const requestBytesMax = part(shares.request, 32 * mib);
   const decoderBytes = decoderBytesPerRequestByte * requestBytesMax + fronts.seriesCacheBytesMax;
-  const pieceIndexBytesMax = part(shares.pieceIndex, 2 * gib);
+  const pieces = planPieces(spareBytes, growing('pieceHelpers'), processorsCount);
+  const ofPieces = heap(1024, 6, pieces.pieceIndexBytesMax);
   // A larger heap would let a query make more groups than a Map can hold.
   const queryHeapMb = heap(8192, 24).maxOldGenerationSizeMb;
   const query = { maxOldGenerationSizeMb: Math.floor(queryHeapMargin * queryHeapMb), maxYoungGenerationSizeMb: 24 };
@@ -308,8 +328,7 @@ export function planMemory(
     requestBytesMax,
     pendingBytesMax: part(shares.pending, 64 * mib),
     ...writers,
-    pieceIndexBytesMax,
-    pieceCacheBytesMax: part(shares.pieceCache, 32 * mib),
+    ...pieces,
     ...planQueries(growing('queries'), queryHeapMb * mib, processorsCount, isClustered),
     rulesBytesMax: rulesShareOfHeap * rules.maxOldGenerationSizeMb * mib,
     scrapeBytesMax,
@@ -323,8 +342,9 @@ export function planMemory(
       lane: heap(64, 1),
       writer: heap(1024, 6, writers.partIndexBytesMax),
       replica: { ...query, maxYoungGenerationSizeMb: 16 },
-      pieces: heap(1024, 6, pieceIndexBytesMax),
-      shares: heap(1024, 6, pieceIndexBytesMax),
+      pieces: ofPieces,
+      shares: ofPieces,
+      'piece-helper': ofPieces,
       gossip: heap(256, 4),
       query,
       otlp: heap(512, 16),

@@ -16,6 +16,7 @@ export async function startRole(name: string, given: RoleContext): Promise<void>
   if (name === 'replica') return (await import('./cluster/replica-role.ts')).startReplicaRole(context);
   if (name === 'pieces') return (await import('./cluster/pieces-role.ts')).startPiecesRole(context);
   if (name === 'shares') return (await import('./backups/shares-role.ts')).startSharesRole(context);
+  if (name === 'piece-helper') return (await import('./storage/piece-helper-role.ts')).startPieceHelperRole(context);
   if (name === 'gossip') return (await import('./cluster/gossip-role.ts')).startGossipRole(context);
   if (name === 'otlp') return (await import('./write/otlp-role.ts')).startOtlpRole(context);
   if (name === 'passwords') return (await import('./access/passwords-role.ts')).startPasswordRole(context);

@@ -42,7 +42,7 @@ export interface BucketServicePorts {
 }
 
 /** The roles that read values of parts. */
-const roles = new Set(['compactor', 'writer', 'query', 'replica', 'pieces', 'shares']);
+const roles = new Set(['compactor', 'writer', 'query', 'replica', 'pieces', 'shares', 'piece-helper']);
 export const silenceMsMax = 5 * secondMs;
 const noBucket = 'this node has no bucket; give it the section timbala.bucket of --config-file';
 

@@ -1,6 +1,6 @@
 // Starts a worker that reads this node's storage for the cluster, or for backups.
 import type { RpcPeer } from '../../base/index.ts';
-import type { Workers } from '../../ports/index.ts';
+import type { Channel, Workers } from '../../ports/index.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
 import type { StartedWorker } from '../on-demand-worker.ts';
 import type { StorageStart } from '../role.ts';
@@ -21,6 +21,7 @@ export interface ReadStorage {
 export function startReadingWorker(
   role: ReadingRole,
   { ingester, compactor, start, workers }: ReadStorage,
+  channels: Readonly<Record<string, Channel>> = {},
 ): StartedWorker {
   const readerId = readerIds[role];
   const [ingesterEnd, readerOfIngester] = workers.createChannel();
@@ -28,7 +29,7 @@ export function startReadingWorker(
   ingester.notify('connectReader', { readerId, channel: ingesterEnd }, [ingesterEnd]);
   compactor.notify('connectReader', { readerId, channel: compactorEnd }, [compactorEnd]);
   return {
-    worker: workers.spawn(role, start, { ingester: readerOfIngester, compactor: readerOfCompactor }),
+    worker: workers.spawn(role, start, { ...channels, ingester: readerOfIngester, compactor: readerOfCompactor }),
     disconnect() {
       ingester.notify('disconnectReader', { readerId });
       compactor.notify('disconnectReader', { readerId });

@@ -2,6 +2,7 @@
 import { present } from '../../base/index.ts';
 import { PieceFiles, Reader } from '../../storage/index.ts';
 import { bucketOf } from './bucket-client.ts';
+import { connectPieceHelpers } from './piece-helpers.ts';
 import { type RoleContext, storagePorts, type StorageStart } from '../role.ts';
 
 export function openRoleReader(role: RoleContext, cacheBytesMax: number, bucket = bucketOf(role)): Promise<Reader> {
@@ -20,8 +21,10 @@ export async function openRolePieces(role: RoleContext): Promise<{ reader: Reade
   const { pieceIndexBytesMax: indexMemoryBytesMax, pieceCacheBytesMax: cacheBytesMax } = start.memory;
   const bucket = bucketOf(role);
   const reader = await openRoleReader(role, cacheBytesMax, bucket);
-  return {
-    reader,
-    files: new PieceFiles({ ...storagePorts(role.ports, start), bucket, reader, indexMemoryBytesMax, cacheBytesMax }),
-  };
+  const pool = present(role.channels['helpers'], 'channel to the helpers');
+  const helpers = connectPieceHelpers(pool, start.memory.pieceHelpersCount, {
+    suspect: (path) => reader.suspect(path),
+  });
+  const ports = { ...storagePorts(role.ports, start), bucket };
+  return { reader, files: new PieceFiles({ ...ports, reader, helpers, indexMemoryBytesMax, cacheBytesMax }) };
 }

@@ -1,22 +1,23 @@
 // Checks the parts of a piece that has arrived, and gives them descriptions of this store. A part in which only derived data is wrong is
 // written again from its samples.
-import { type Steps, TimbalaError, uncounted } from '../../base/index.ts';
+import { type Steps, TimbalaError } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { CheckedPiece, PieceExtent } from '../../model/index.ts';
 import {
+  type Flaws,
   indexMagic,
   logLacking,
   mergeParts,
   openPart,
   pagesMagic,
-  type Part,
   PartCaches,
   partFile,
   type PartMeta,
   writeMeta,
 } from '../part/index.ts';
 import { levelOfWindow } from '../windows.ts';
-import { type PiecePartsOptions, type PieceTarget, placeOf, rewriteIntoPiece } from './piece-parts.ts';
+import { type PiecePartsOptions, type PieceRewrite, placeOf } from './piece-parts.ts';
+import type { PieceWork } from './piece-work.ts';
 
 export interface ArrivedPiece {
   readonly directories: readonly string[];
@@ -30,17 +31,39 @@ export interface ArrivedPiece {
  * Checks every checksum, computes the digests from the samples, and makes sure that the piece has nothing but what was asked for. Throws
  * PART_CORRUPT, PART_VERSION, PIECE_INVALID and the disk's errors.
  */
-export function* checkPiece(
-  options: PiecePartsOptions,
-  { directories, extent, tombstoneSeq }: ArrivedPiece,
-  target: PieceTarget,
-): Steps<CheckedPiece> {
-  const { disk, log, kernel, cacheBytesMax } = options;
+export async function checkPiece(work: PieceWork, arrived: ArrivedPiece): Promise<CheckedPiece> {
+  const { disk, log, runSteps } = work.options;
+  const { tombstoneSeq } = arrived;
+  const { parts, partitions } = await runSteps(openArrived(work.options, arrived));
+  const allFlaws = await work.check(parts);
   const sound: string[] = [];
+  for (const [index, { directory, meta }] of parts.entries()) {
+    const flaws = allFlaws[index] as Flaws;
+    if (flaws.derived) {
+      log.error('derived-data-wrong', { fromMs: meta.startMs, toMs: meta.endMs - 1, reason: flaws.derived.reason });
+      sound.push(...(await work.rewrite(fromItsSamples(directory, meta), tombstoneSeq)));
+      continue;
+    }
+    logLacking(log, meta, flaws);
+    sound.push(directory);
+    // Generations and the numbers of parts are the sender's. A start would take them for this store's.
+    const { generation: _generation, ...kept } = meta;
+    disk.removeFile(partFile.meta(directory));
+    writeMeta(disk, directory, { ...kept, tombstoneSeq, replaces: [] });
+    disk.syncDirectory(directory);
+  }
+  return { directories: sound, partitions, samplesCount: parts.reduce((sum, { meta }) => sum + meta.samplesCount, 0) };
+}
+
+/** Refuses parts that say they have what was not asked for. */
+function* openArrived(
+  { disk, kernel, cacheBytesMax }: PiecePartsOptions,
+  { directories, extent }: ArrivedPiece,
+): Steps<{ parts: { directory: string; meta: PartMeta }[]; partitions: Uint32Array }> {
   const caches = new PartCaches({ bytesMax: cacheBytesMax });
   const asked = new Set(extent.partitions);
   const partitions = new Set<number>();
-  let samplesCount = 0;
+  const parts = [];
   for (const directory of directories) {
     refuseOtherMagic(disk, partFile.index(directory), indexMagic);
     refuseOtherMagic(disk, partFile.pages(directory), pagesMagic);
@@ -50,30 +73,14 @@ export function* checkPiece(
       if (!asked.has(partition)) throw invalid(`partition ${partition}`);
       partitions.add(partition);
     }
-    const flaws = yield* uncounted(part.verifying());
-    samplesCount += part.meta.samplesCount;
-    if (flaws.derived) {
-      log.error('derived-data-wrong', {
-        fromMs: part.meta.startMs,
-        toMs: part.meta.endMs - 1,
-        reason: flaws.derived.reason,
-      });
-      sound.push(...(yield* writeAgain(options, target, part)));
-      continue;
-    }
-    logLacking(log, part.meta, flaws);
-    sound.push(directory);
-    // Generations and the numbers of parts are the sender's. A start would take them for this store's.
-    const { generation: _generation, ...meta } = part.meta;
-    disk.removeFile(partFile.meta(directory));
-    writeMeta(disk, directory, { ...meta, tombstoneSeq, replaces: [] });
-    disk.syncDirectory(directory);
+    parts.push({ directory, meta: part.meta });
+    yield;
   }
-  return { directories: sound, partitions: Uint32Array.from(partitions), samplesCount };
+  return { parts, partitions: Uint32Array.from(partitions) };
 }
 
-function writeAgain(options: PiecePartsOptions, target: PieceTarget, { directory, meta }: Part): Steps<string[]> {
-  return rewriteIntoPiece(options, target, {
+function fromItsSamples(directory: string, meta: PartMeta): PieceRewrite {
+  return {
     inputs: [directory],
     place: placeOf(meta),
     isReadBack: true,
@@ -81,7 +88,7 @@ function writeAgain(options: PiecePartsOptions, target: PieceTarget, { directory
       for (const part of inputs) yield balance.takeInput(part, part.digests());
       return mergeParts(inputs, { balance });
     },
-  });
+  };
 }
 
 /** No checksum covers the first bytes of a file. */

@@ -1,7 +1,7 @@
 // The pieces that this store is sending or receiving, by numbers that the caller chooses and never uses twice.
 //
-// This runs outside the compactor, so that flushes and merges go on. Files are read and written in chunks, and only one piece is made or
-// checked at a time. So the memory is that of one index and two caches, whatever the size of a part.
+// This runs outside the compactor, so that flushes and merges go on. Files are read and written in chunks, and pieces are made and checked
+// in jobs that take turns (piece-turns.ts). So the memory is that of one index and a cache for each thread, whatever the size of a part.
 import { discardIfLarge, present, reportIfBug, type Steps, TimbalaError } from '../../base/index.ts';
 import type { DiskFile } from '../../ports/index.ts';
 import type { CheckedPiece, PieceChunk, PieceExtent } from '../../model/index.ts';
@@ -9,56 +9,73 @@ import { PagesKernel } from '../../wasm/index.ts';
 import type { StoragePorts } from '../contracts.ts';
 import type { Catalog } from '../protocol.ts';
 import type { Reader } from '../reader/reader.ts';
-import { hasRoom } from '../space/reserve.ts';
 import { writeLarge } from '../write-large.ts';
 import { CutSums } from './cut-sums.ts';
 import { checkPiece } from './piece-check.ts';
 import { damagedPartId, removeUnfinishedParts, unfinishedDirectory } from '../part/index.ts';
+import { writeCheckOf } from './piece-parts.ts';
 import { filesOfPart, filesPerPart } from './piece-paths.ts';
 import { type PieceHost, shareOf } from './piece-share.ts';
 import { type PieceSieve, type SiftedPiece, siftPiece } from './piece-sieve.ts';
 import { type PieceTotals, totalsOfPiece } from './piece-totals.ts';
+import { PieceTurns } from './piece-turns.ts';
+import { type PieceHelpers, pieceReleased, PieceWork, type PieceWorkOptions } from './piece-work.ts';
 import { PieceWriter, type PieceWriterOptions } from './piece-writer.ts';
 
 export interface PieceFilesOptions extends StoragePorts {
   readonly reader: Reader;
-  /** Limit for the index of one part while it is written. */
+  /** Limit for the indexes of all parts that are being written. */
   readonly indexMemoryBytesMax: number;
-  /** Limit for decoded blocks of a piece that is made or checked. */
+  /** Limit for decoded blocks of each job. */
   readonly cacheBytesMax: number;
+  readonly helpers?: PieceHelpers | undefined;
 }
 
 /** Pieces may use this share of the free space, because the WAL needs room too. */
 const freeShareMax = 0.8;
-const roomCheckIntervalMs = 100;
 
-interface OpenPiece {
+interface OpenPiece extends PieceHost {
   directories: readonly string[];
   /** Bytes that it has still to write. */
   promisedBytes: number;
   /** Keeps parts on disk that are sent as they are. */
   catalog?: Catalog;
-  /** Its long work, which must end before its files are removed. */
-  work?: Promise<unknown>;
-  isReleased?: boolean;
+  /** The end of its long work, which must come before its files are removed. */
+  ended?: Promise<unknown>;
+  /** See `writeCheckOf`. */
+  readonly refuseWrite: () => void;
 }
 
 export class PieceFiles {
-  readonly #options: PieceWriterOptions;
+  readonly #options: PieceWorkOptions & PieceWriterOptions;
   readonly #open = new Map<number, OpenPiece>();
-  /** Ends with the last work that waits for its turn. */
-  #turns: Promise<unknown> = Promise.resolve();
-  #roomCheckDueMs = 0;
+  #openedCount = 0;
 
   constructor(options: PieceFilesOptions) {
+    const { reader, helpers, indexMemoryBytesMax } = options;
     const [kernel, checker] = [new PagesKernel(options.modules.pages), new PagesKernel(options.modules.pages)];
     this.#options = {
       ...options,
       kernel,
       checker,
       cutSums: new CutSums(),
-      suspect: (path) => options.reader.suspect(path),
+      turns: new PieceTurns(1 + (helpers?.count ?? 0), indexMemoryBytesMax),
+      suspect: (path) => reader.suspect(path),
+      runSteps: (steps) => this.#run(steps),
     };
+  }
+
+  #begin(pieceId: number, directories: readonly string[] = []): OpenPiece {
+    const work = new PieceWork(this.#options, pieceId, this.#openedCount++);
+    const piece: OpenPiece = {
+      directories,
+      promisedBytes: 0,
+      work,
+      reserve: (sizeBytes) => this.#promiseRoom(piece, sizeBytes),
+      refuseWrite: writeCheckOf(this.#options, work.signal),
+    };
+    this.#open.set(pieceId, piece);
+    return piece;
   }
 
   /**
@@ -73,13 +90,12 @@ export class PieceFiles {
     isMerged = false,
     unreadableIds: readonly number[] = [],
   ): Promise<number[]> {
-    const piece: OpenPiece = { directories: [], promisedBytes: 0 };
-    this.#open.set(pieceId, piece);
-    return this.#inTurn(piece, async () => {
+    const piece = this.#begin(pieceId);
+    return this.#workOn(piece, async () => {
       piece.catalog = await this.#options.reader.enterCatalog(catalogVersionMin);
       const writer = new PieceWriter(this.#options, piece.catalog, extent);
-      this.#promiseRoom(piece, await this.#run(writer.choose(isMerged, unreadableIds)));
-      await this.#run(writer.write(pieceId, () => this.#refuseGoingOn(piece)));
+      piece.reserve(await this.#run(writer.choose(isMerged, unreadableIds)));
+      await writer.write(piece.work);
       return this.#complete(piece, writer.directories);
     });
   }
@@ -87,17 +103,16 @@ export class PieceFiles {
   /** Like `make`, of some partitions of a piece that has arrived, and that must stay until this one has been read. */
   makeShare(pieceId: number, arrivedId: number, partitions: Uint32Array): Promise<number[]> {
     const arrived = this.#piece(arrivedId);
-    const piece: OpenPiece = { directories: [], promisedBytes: 0 };
-    this.#open.set(pieceId, piece);
-    const check = (): void => [arrived, piece].forEach((each) => this.#refuseGoingOn(each));
-    const host = { ...this.#hostOf(pieceId), check, directories: [], tombstoneSeq: 0 };
-    return this.#inTurn(piece, async () =>
-      this.#complete(piece, await this.#run(shareOf(this.#options, arrived.directories, partitions, host))),
+    const piece = this.#begin(pieceId);
+    arrived.work.signal.addEventListener('abort', () => piece.work.giveUp(), { signal: piece.work.signal });
+    return this.#workOn(piece, async () =>
+      this.#complete(piece, await shareOf(piece, arrived.directories, partitions, 0)),
     );
   }
 
   /** Returns the sizes of its files. */
   #complete(piece: OpenPiece, directories: readonly string[]): number[] {
+    piece.work.signal.throwIfAborted();
     piece.promisedBytes = 0;
     piece.directories = directories;
     return directories.flatMap(filesOfPart).map((path) => this.#withFile(path, 'read', (file) => file.sizeBytes()));
@@ -112,7 +127,7 @@ export class PieceFiles {
       if (id !== undefined) this.#options.reader.suspect(`parts/${id}/`);
       throw error;
     });
-    return this.#workOn(piece, totals);
+    return this.#workOn(piece, () => totals);
   }
 
   /** The caller owns the result. It is shorter than the chunk only at the end of the file. */
@@ -127,16 +142,10 @@ export class PieceFiles {
     const { disk } = this.#options;
     const length = fileSizes.length / filesPerPart;
     if (!Number.isInteger(length)) throw new TimbalaError('PIECE_INVALID', `${fileSizes.length} files are no parts`);
-    const piece = {
-      directories: Array.from({ length }, (_, index) => unfinishedDirectory(pieceId, index)),
-      promisedBytes: 0,
-    };
-    this.#open.set(pieceId, piece);
-    this.#promiseRoom(
-      piece,
-      fileSizes.reduce((sum, sizeBytes) => sum + sizeBytes, 0),
-    );
-    for (const directory of piece.directories) {
+    const directories = Array.from({ length }, (_, index) => unfinishedDirectory(pieceId, index));
+    const piece = this.#begin(pieceId, directories);
+    piece.reserve(fileSizes.reduce((sum, sizeBytes) => sum + sizeBytes, 0));
+    for (const directory of directories) {
       disk.makeDirectory(directory);
       for (const path of filesOfPart(directory)) disk.open(path, 'create').close();
     }
@@ -145,7 +154,7 @@ export class PieceFiles {
   /** Frees `bytes`. */
   write(pieceId: number, { file, offset }: PieceChunk, bytes: Uint8Array): void {
     const piece = this.#piece(pieceId);
-    this.#refuseGoingOn(piece);
+    piece.refuseWrite();
     this.#withFile(this.#pathOf(pieceId, file), 'write', (opened) => writeLarge(opened, bytes, offset));
     piece.promisedBytes -= bytes.length;
     discardIfLarge(bytes);
@@ -155,49 +164,31 @@ export class PieceFiles {
   check(pieceId: number, extent: PieceExtent, tombstoneSeq: number): Promise<CheckedPiece> {
     const piece = this.#piece(pieceId);
     const { directories } = piece;
-    const target = { ...this.#hostOf(pieceId), directories: [...directories], tombstoneSeq };
-    return this.#whenSynced(piece, checkPiece(this.#options, { directories, extent, tombstoneSeq }, target));
+    return this.#whenSynced(piece, () => checkPiece(piece.work, { directories, extent, tombstoneSeq }));
   }
 
   /** Like `check`, for a piece of a restore: the result has only the chosen samples of the extent. See `siftPiece`. */
   sift(pieceId: number, extent: PieceExtent, tombstoneSeq: number, sieve: PieceSieve): Promise<SiftedPiece> {
     const piece = this.#piece(pieceId);
     const arrived = { directories: piece.directories, extent, tombstoneSeq };
-    return this.#whenSynced(piece, siftPiece(this.#options, arrived, sieve, this.#hostOf(pieceId)));
+    return this.#whenSynced(piece, () => siftPiece(piece, arrived, sieve));
   }
 
-  #hostOf(pieceId: number): PieceHost {
-    const piece = this.#piece(pieceId);
-    return {
-      pieceId,
-      reserve: (sizeBytes) => this.#promiseRoom(piece, sizeBytes),
-      check: () => this.#refuseGoingOn(piece),
-    };
+  #whenSynced<Result>(piece: OpenPiece, work: () => Promise<Result>): Promise<Result> {
+    return this.#workOn(piece, () => this.#sync(piece.directories).then(work));
   }
 
-  /** Other pieces have their turns while this one waits for the disk. */
-  #whenSynced<Result>(piece: OpenPiece, steps: Steps<Result>): Promise<Result> {
-    const synced = this.#sync(piece.directories);
-    const done = synced.then(() => this.#inTurn(piece, () => this.#run(steps)));
-    return this.#workOn(piece, done);
-  }
-
-  #inTurn<Result>(piece: OpenPiece, work: () => Promise<Result>): Promise<Result> {
-    const done = this.#turns.then(() => refuseReleased(piece)).then(work);
-    this.#turns = done.catch(reportIfBug);
-    return this.#workOn(piece, done);
-  }
-
-  #workOn<Result>(piece: OpenPiece, work: Promise<Result>): Promise<Result> {
-    piece.work = work.catch(reportIfBug);
-    return work;
+  #workOn<Result>(piece: OpenPiece, work: () => Promise<Result>): Promise<Result> {
+    const done = work();
+    piece.ended = done.catch(reportIfBug);
+    return done;
   }
 
   /** Ends the work on a piece, and removes its files unless they were committed. Also those that an earlier thread has left. */
   async release(pieceId: number): Promise<void> {
     const piece = this.#open.get(pieceId);
-    if (piece) piece.isReleased = true;
-    await piece?.work;
+    piece?.work.giveUp();
+    await piece?.ended;
     if (this.#open.delete(pieceId) && piece?.catalog) this.#options.reader.leaveCatalog(piece.catalog);
     removeUnfinishedParts(this.#options.disk, pieceId);
   }
@@ -221,19 +212,10 @@ export class PieceFiles {
     piece.promisedBytes = sizeBytes;
   }
 
-  /** If something else has filled the disk, the piece gives its space back to the WAL. */
-  #refuseGoingOn(piece: OpenPiece): void {
-    refuseReleased(piece);
-    const nowMs = this.#options.clock.monotonicMs();
-    if (nowMs < this.#roomCheckDueMs) return;
-    if (!hasRoom(this.#options.disk))
-      throw new TimbalaError('DISK_FULL', 'the disk has no room for the data files to be copied');
-    this.#roomCheckDueMs = nowMs + roomCheckIntervalMs;
-  }
-
   #piece(pieceId: number): OpenPiece {
-    const piece = this.#open.get(pieceId) ?? { directories: [], promisedBytes: 0, isReleased: true };
-    refuseReleased(piece);
+    const piece = this.#open.get(pieceId);
+    if (!piece) throw pieceReleased();
+    piece.work.signal.throwIfAborted();
     return piece;
   }
 
@@ -260,9 +242,4 @@ export class PieceFiles {
       await this.#options.reader.breathe();
     }
   }
-}
-
-function refuseReleased({ isReleased }: OpenPiece): void {
-  if (isReleased)
-    throw new TimbalaError('PIECE_RELEASED', 'this copy of data files has been given up; ask for another');
 }

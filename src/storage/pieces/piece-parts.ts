@@ -1,6 +1,6 @@
 // Writes further parts of a piece from a merge or a copy, and proves them: like the compactor, it settles their balance, and takes the
 // same steps after a mismatch (part/mismatch.ts).
-import { checked, reportIfBug, type Steps } from '../../base/index.ts';
+import { checked, reportIfBug, type Steps, TimbalaError } from '../../base/index.ts';
 import { PagesKernel } from '../../wasm/index.ts';
 import { remotePages } from '../bucket/page-cache.ts';
 import { compressionLevelOf } from '../compactor/part-jobs.ts';
@@ -23,6 +23,7 @@ import {
   type SeriesSource,
   writeParts,
 } from '../part/index.ts';
+import { hasRoom } from '../space/reserve.ts';
 import { levelOfWindow } from '../windows.ts';
 
 export interface PiecePartsOptions extends StoragePorts {
@@ -39,8 +40,8 @@ export interface PiecePartsOptions extends StoragePorts {
 
 export interface PieceTarget {
   readonly pieceId: number;
-  /** Those that the piece has so far. The new ones are added. */
-  readonly directories: string[];
+  /** The position of the first new part among those of the piece. */
+  readonly firstIndex: number;
   readonly tombstoneSeq: number;
   /** Called between series. May throw. */
   readonly check: () => void;
@@ -61,6 +62,20 @@ export interface PieceRewrite {
  * of CPU time. A restore sends all shares from one node, so there the bytes count more.
  */
 export const copyCompressionLevels = { fill: 2, restore: 4 } as const;
+
+const roomCheckIntervalMs = 100;
+
+/** The result throws the reason of `signal`, and DISK_FULL: if something else fills the disk, a piece gives its space back to the WAL. */
+export function writeCheckOf({ disk, clock }: StoragePorts, signal: AbortSignal): () => void {
+  let dueMs = 0;
+  return () => {
+    signal.throwIfAborted();
+    const nowMs = clock.monotonicMs();
+    if (nowMs < dueMs) return;
+    if (!hasRoom(disk)) throw new TimbalaError('DISK_FULL', 'the disk has no room for the data files to be copied');
+    dueMs = nowMs + roomCheckIntervalMs;
+  };
+}
 
 /** The window and the range of labels of a part. */
 export const placeOf = (meta: PartMeta): PieceRewrite['place'] => ({
@@ -97,26 +112,26 @@ export function* rewriteIntoPiece(
   rewrite: PieceRewrite,
 ): Steps<string[]> {
   const { disk } = options;
-  const { directories } = target;
   const samplesCount = rewrite.inputs.reduce((sum, directory) => sum + readMeta(disk, directory).meta.samplesCount, 0);
   const attempts = new Attempts({ ...options, work: 'copy', samplesCount });
-  for (const first = directories.length; ;) {
+  for (;;) {
+    const directories: string[] = [];
     try {
-      yield* attempt(options, target, rewrite, attempts.terms);
+      yield* attempt(options, { ...target, directories }, rewrite, attempts.terms);
       attempts.passed();
-      return directories.slice(first);
+      return directories;
     } catch (error) {
       reportIfBug(error);
       if (attempts.terms.isRepeated) for (const directory of rewrite.inputs) options.suspect(`${directory}/`);
       attempts.failed(error);
-      for (const directory of directories.splice(first)) disk.removeTree(directory);
+      for (const directory of directories) disk.removeTree(directory);
     }
   }
 }
 
 function* attempt(
   options: PiecePartsOptions,
-  target: PieceTarget,
+  target: PieceTarget & { readonly directories: string[] },
   rewrite: PieceRewrite,
   terms: RewriteTerms,
 ): Steps<void> {
@@ -132,7 +147,6 @@ function* attempt(
   const inputs = rewrite.inputs.map(open);
   const source = yield* checked(rewrite.begin(inputs, balance), target.check);
   const level = levelOfWindow(rewrite.place);
-  const first = directories.length;
   yield* writeParts(
     {
       ...options,
@@ -152,6 +166,6 @@ function* attempt(
     },
     source,
   );
-  for (const directory of directories.slice(first)) balance.addOutput(open(directory));
+  for (const directory of directories) balance.addOutput(open(directory));
   balance.settle(inputs);
 }

@@ -1,7 +1,6 @@
 // Prepares the pieces of a restore for their commit. A member keeps the chosen samples of its own partitions. If all samples are chosen,
 // it takes its share, which may be all that it has got, and checks that. Otherwise it merges the parts into new ones. It then reads
 // all samples of its partitions, also those that are not chosen, because only all of them can be compared with the digests.
-import type { Steps } from '../../base/index.ts';
 import {
   type CheckedPiece,
   isOwnMetric,
@@ -21,7 +20,7 @@ import {
 } from '../part/index.ts';
 import { decodeSelectors, isSelected } from '../selectors.ts';
 import { type ArrivedPiece, checkPiece, refuseOtherTime } from './piece-check.ts';
-import { type PiecePartsOptions, rewriteIntoPiece } from './piece-parts.ts';
+import type { PieceRewrite } from './piece-parts.ts';
 import { type PieceHost, shareOf } from './piece-share.ts';
 
 /** Selectors are encoded (selectors.ts). */
@@ -38,27 +37,22 @@ export interface SiftedPiece extends CheckedPiece {
 }
 
 /** Throws PART_CORRUPT, PART_VERSION, PIECE_INVALID and the disk's errors. */
-export function* siftPiece(
-  options: PiecePartsOptions,
-  arrived: ArrivedPiece,
-  sieve: PieceSieve,
-  host: PieceHost,
-): Steps<SiftedPiece> {
-  const { extent } = arrived;
+export async function siftPiece(host: PieceHost, arrived: ArrivedPiece, sieve: PieceSieve): Promise<SiftedPiece> {
+  const { work } = host;
+  const { options } = work;
+  const { extent, tombstoneSeq } = arrived;
   const caches = new PartCaches({ bytesMax: options.cacheBytesMax });
   using opened = new DisposableStack();
   const open = (directory: string): Part => opened.use(openPart(options.disk, directory, options.kernel, caches));
   const inputs = arrived.directories.map(open);
   for (const { meta } of inputs) refuseOtherTime(meta, extent);
-  const directories = [...arrived.directories];
-  const target = { ...host, directories, tombstoneSeq: arrived.tombstoneSeq };
   if (inputs.every((part) => passesWhole(part, sieve))) {
-    const share = yield* shareOf(options, arrived.directories, extent.partitions, target);
-    const checked = yield* checkPiece(options, { ...arrived, directories: share }, target);
+    const share = await shareOf(host, arrived.directories, extent.partitions, tombstoneSeq);
+    const checked = await checkPiece(work, { ...arrived, directories: share });
     return { ...checked, ...reservedIn(checked.directories.map(open)) };
   }
   host.reserve(inputs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
-  const written = yield* rewriteIntoPiece(options, target, {
+  const chosen: PieceRewrite = {
     inputs: arrived.directories,
     place: { startMs: extent.startMs, endMs: extent.endMs },
     isReadBack: true,
@@ -66,7 +60,8 @@ export function* siftPiece(
       for (const part of parts) yield balance.takeInput(part, part.digestsOf(extent.partitions));
       return chosenOf(parts, new Set(extent.partitions), sieve, balance);
     },
-  });
+  };
+  const written = await work.rewrite(chosen, tombstoneSeq);
   const outputs = written.map(open);
   const partitions = new Set(outputs.flatMap((part) => part.digests().map(({ partition }) => partition)));
   return {

@@ -11,9 +11,10 @@ import { isPartDamage, mergeParts, type Part, type PartCopyOptions, partitionOf 
 import type { Catalog } from '../protocol.ts';
 import type { Reader } from '../reader/reader.ts';
 import { type CutSums, sumOfReadable } from './cut-sums.ts';
-import { copyCompressionLevels, copyIntoPiece, type PiecePartsOptions, rewriteIntoPiece } from './piece-parts.ts';
+import { copyCompressionLevels, type PieceRewrite } from './piece-parts.ts';
+import type { PartToCopy, PieceWork } from './piece-work.ts';
 
-export interface PieceWriterOptions extends PiecePartsOptions {
+export interface PieceWriterOptions {
   readonly reader: Reader;
   readonly cutSums: CutSums;
 }
@@ -26,7 +27,7 @@ export class PieceWriter {
   readonly #extent: PieceExtent;
   /** 1 for each partition of the extent. */
   readonly #wanted = new Uint8Array(partitionsCount);
-  readonly #copied: PartEntry[] = [];
+  readonly #copied: PartToCopy[] = [];
   readonly #inputs: PartEntry[] = [];
   /** By the number of each damaged input, the partitions whose samples are wrong. */
   readonly #damaged = new Map<number, ReadonlySet<number>>();
@@ -65,8 +66,12 @@ export class PieceWriter {
       if (samplesCount === entry.samplesCount && isInside && !isMoved(entry) && this.#isWhollyShown(entry))
         whole.push(entry);
       else if (samplesCount > 0) {
-        (isInside && !isMerged ? this.#copied : this.#inputs).push(entry);
-        writtenBytes += (entry.sizeBytes * samplesCount) / entry.samplesCount;
+        const share = samplesCount / entry.samplesCount;
+        if (isInside && !isMerged) {
+          const partitions = this.#extent.partitions.filter((partition) => !drops.has(partition));
+          this.#copied.push({ directory: partPath(entry.id), meta: entry, partitions, share });
+        } else this.#inputs.push(entry);
+        writtenBytes += entry.sizeBytes * share;
       }
       yield;
     }
@@ -108,30 +113,24 @@ export class PieceWriter {
     return pending.length === 0 || deletions.hiddenIn(reader.part(part), pending).length === 0;
   }
 
-  /** Writes the other parts. `check` is called before each series, and may throw. Throws what `rewriteIntoPiece` throws. */
-  *write(pieceId: number, check: () => void): Steps<void> {
+  /** Writes the other parts. Throws what `rewriteIntoPiece` throws. */
+  async write(work: PieceWork): Promise<void> {
+    const { tombstones, drops } = this.#options.reader.deletions(this.#catalog).catalog;
+    const terms = { deletes: { tombstones, drops }, compressionLevel: copyCompressionLevels.fill, tombstoneSeq: 0 };
+    this.directories.push(...(await work.copy(this.#copied, terms)));
+    if (this.#inputs.length > 0) this.directories.push(...(await work.rewrite(this.#merge(), 0)));
+  }
+
+  #merge(): PieceRewrite {
     const { reader, cutSums } = this.#options;
     const { partitions, startMs, fromMs, endMs } = this.#extent;
     const deletions = reader.deletions(this.#catalog);
     const deletedIntervals: PartCopyOptions['deletedIntervals'] = (fingerprint, labels, input) =>
       deletions.ofPart(input)?.(fingerprint, labels) ?? [];
-    const target = { pieceId, directories: this.directories, tombstoneSeq: 0, check };
-    for (const entry of this.#copied) {
-      const drops = deletions.drops(entry.tombstoneSeq);
-      const shown = partitions.filter((partition) => !drops.has(partition));
-      yield* copyIntoPiece(
-        this.#options,
-        target,
-        partPath(entry.id),
-        { partitions: shown, deletedIntervals },
-        copyCompressionLevels.fill,
-      );
-    }
-    if (this.#inputs.length === 0) return;
     const range = { startMs: fromMs, endMs: endMs - 1 };
     const wrongOf = this.#inputs.map(({ id }) => this.#damaged.get(id));
     const isDropped = (fingerprint: Uint8Array): boolean => this.#wanted[partitionOf(fingerprint)] !== 1;
-    yield* rewriteIntoPiece(this.#options, target, {
+    return {
       inputs: this.#inputs.map(({ id }) => partPath(id)),
       place: { startMs, endMs },
       isReadBack: this.#isMerged,
@@ -151,6 +150,6 @@ export class PieceWriter {
         }
         return mergeParts(inputs, { range, damaged, balance, deletedIntervals, isDropped });
       },
-    });
+    };
   }
 }
