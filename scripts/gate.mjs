@@ -31,6 +31,7 @@ export const gateFiles = [
   'src/storage/index/series-index.long.test.ts',
   'src/storage/part/part-copy.long.test.ts',
   'src/storage/part/part.long.test.ts',
+  'src/server/storage/piece-helpers.long.test.ts',
   'test/engine/piece-copies.long.test.ts',
   'test/engine/pieces.long.test.ts',
   'test/engine/rewrites.long.test.ts',
@@ -80,6 +81,7 @@ export const gateFiles = [
   // Members form one cluster, replicate, and repair each other.
   'src/cluster/peers/hostile-peers.long.test.ts',
   'src/cluster/peers/peers.long.test.ts',
+  'src/cluster/repair/pacer.long.test.ts',
   'src/cluster/repair/session.long.test.ts',
   'src/documents/documents.long.test.ts',
   'test/cluster/founding.long.test.ts',

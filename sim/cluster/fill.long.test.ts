@@ -17,6 +17,8 @@ const pieceSamplesCount = (node: ClusterNode | undefined): number | undefined =>
 async function aged(seed: number, nodesCount: number, windowsCount = 12): Promise<Stage> {
   const stage = await Stage.set(seed, undefined, nodesCount);
   const { cluster } = stage;
+  // The nodes that have just joined would otherwise fetch these samples as their past.
+  await stage.pass(5 * secondMs);
   for (let age = 1; age <= windowsCount; age++) {
     const timestampMs = cluster.nowMs - 2 * age * windowMs;
     const samples = Array.from({ length: seriesCount }, (_, each) => ({ ...cluster.newSample(each), timestampMs }));
@@ -92,6 +94,70 @@ test('the nodes that take over from one that leaves are filled with pieces', asy
   assert.equal(staying.length, 4);
   assert.ok(staying.some((node) => (pieceSamplesCount(node) ?? 0) > 0));
   assert.deepEqual(staying.map(repairedCount), [0, 0, 0, 0]);
+  assert.deepEqual(stage.end(), []);
+});
+
+/** How many bytes of pieces these nodes have received. */
+const receivedBy = (stage: Stage, names: readonly string[]): number =>
+  names.reduce((sum, name) => sum + stage.node(name).counters().fill.pieceBytesReceived, 0);
+
+/** Wipes n0, and cuts it off as soon as the others know its new store, which then can't become active. */
+async function heldInJoining(stage: Stage): Promise<string[]> {
+  const { cluster } = stage;
+  const others = ['n1', 'n2', 'n3', 'n4'];
+  cluster.wipe('n0', ['n1']);
+  const stateOfNew = (name: string) => stage.node(name).state.clusterState.member('n0')?.state;
+  assert.ok(await cluster.world.runSettledUntil(() => others.some((name) => stateOfNew(name) === 'joining'), minuteMs));
+  stage.split('n0');
+  await stage.pass(20 * secondMs);
+  assert.deepEqual(others.map(stateOfNew), ['joining', 'joining', 'joining', 'joining']);
+  return others;
+}
+
+test('while the replacement of a lost store joins, the other nodes fetch nothing', async () => {
+  const stage = await aged(9, 5);
+  const others = await heldInJoining(stage);
+  stage.cluster.network.heal();
+  await untilHealed(stage);
+  assert.equal(receivedBy(stage, others), 0);
+  assert.deepEqual(
+    others.map((name) => repairedCount(stage.node(name))),
+    [0, 0, 0, 0],
+  );
+  assert.equal(pieceSamplesCount(stage.node('n0')), samplesOf(stage, 'n0').length);
+  assert.deepEqual(stage.end(), []);
+});
+
+test('if the replacement never becomes active, the other nodes fetch its partitions after all', async () => {
+  const stage = await aged(9, 5);
+  const others = await heldInJoining(stage);
+  await stage.pass(2 * minuteMs);
+  for (let each = 0; each < seriesCount; each++) {
+    const counts = others.map((name) => samplesOf(stage, name).filter((sample) => sample.series === each).length);
+    assert.equal(counts.filter((count) => count === 12).length, 3, `series ${each}`);
+  }
+  assert.deepEqual(stage.end(), []);
+});
+
+test('if a decommission is cancelled, the other nodes store no piece that was under way', async () => {
+  const stage = await aged(10, 5);
+  const { cluster } = stage;
+  const [leaving, others] = [stage.node('n0'), ['n1', 'n2', 'n3', 'n4']];
+  for (const { disk } of cluster.machines.values()) disk.pieceMsMax = 100 * minuteMs;
+  await stage.finish(leaving.decommission());
+  await stage.pass(5 * secondMs);
+  assert.ok(others.some((name) => stage.node(name).status().fill));
+  await stage.finish(leaving.recommission());
+  await stage.pass(minuteMs);
+  for (const node of cluster.actives) {
+    const { piecesStored, piecesFailed } = node.counters().fill;
+    assert.deepEqual([piecesStored, piecesFailed, node.status().fill], [0, 0, undefined]);
+  }
+  // A round that still waited for its pieces would keep this one from beginning.
+  for (const { disk } of cluster.machines.values()) disk.pieceMsMax = 200;
+  await stage.finish(leaving.decommission());
+  await untilHealed(stage);
+  assert.ok(receivedBy(stage, others) > 0);
   assert.deepEqual(stage.end(), []);
 });
 

@@ -96,6 +96,7 @@ type Handler<Request, Reply> = (asked: Asked<Request>) => Promise<{ body: Reply 
 export class Exchange {
   readonly #state: NodeState;
   readonly #links: PeerLinks;
+  readonly #onStored: ((startedMs: number) => void) | undefined;
   readonly #handlers = new Map<
     string,
     (
@@ -110,7 +111,9 @@ export class Exchange {
   /** When each peer was last asked with success, and the cluster state that both had then. */
   readonly #answers = new Map<NodeName, { readonly hash: StateHash; readonly atMs: number }>();
 
-  constructor(state: NodeState, links: PeerLinks) {
+  /** `onStored` is called when the write of another node has been stored, with the monotonic time of its arrival. */
+  constructor(state: NodeState, links: PeerLinks, onStored?: (startedMs: number) => void) {
+    this.#onStored = onStored;
     this.#state = state;
     this.#links = links;
     links.onRequest = (from, frame, work) => this.#take(from, frame, work);
@@ -128,7 +131,9 @@ export class Exchange {
     this.#handlers.set(question.topic, async (frame, reader, asked, trace) => {
       const body = question.request.read(reader);
       const topologyHash = this.#state.topology.hash;
+      const startedMs = this.#state.clock.monotonicMs();
       const { body: reply } = await handler({ ...asked, body, samples: frame.samples, span: trace?.root });
+      if (question.kind === 'write' && frame.samples) this.#onStored?.(startedMs);
       const isSameTopology = this.#state.topology.hash === topologyHash;
       const writer = this.#header('done', isSameTopology ? topologyHash : '', undefined);
       question.reply.write(writer, reply);

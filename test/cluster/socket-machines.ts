@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hasCode, kib, mib, partitionsCount, secondMs, yearMs } from '../../src/base/index.ts';
-import { ClusterNode, PeerConnections, type Place, Placement } from '../../src/cluster/index.ts';
+import { ClusterNode, type ClusterTiming, PeerConnections, type Place, Placement } from '../../src/cluster/index.ts';
 import { openReplicaStorage } from '../fixtures/distributed/replica-storage.ts';
 import { NodeNetwork, SystemClock, SystemRandom } from '../../src/node/index.ts';
 import type { Disk, Log } from '../../src/ports/index.ts';
@@ -17,7 +17,7 @@ const limits = {
   headBytesMax: 16 * mib,
   wire: { bodyBytesMax: 64 * kib, decompressedBytesMax: 64 * kib, cacheBytesMax: 64 * kib },
 };
-const timing = {
+const quickTiming = {
   lateWritePauseMs: 0,
   exchangeIntervalMs: 100,
   repairIntervalMs: 20,
@@ -31,9 +31,10 @@ export interface MachineOptions {
   readonly peers: readonly string[];
   readonly disk: Disk;
   readonly memory?: Partial<CompactorMemory>;
+  readonly timing?: Partial<ClusterTiming>;
 }
 
-export async function startMachine({ name, port, peers, disk, memory = {} }: MachineOptions) {
+export async function startMachine({ name, port, peers, disk, memory = {}, ...given }: MachineOptions) {
   const { storage, store } = await openReplicaStorage({
     disk,
     clock,
@@ -58,6 +59,7 @@ export async function startMachine({ name, port, peers, disk, memory = {} }: Mac
   const place: Place = (members, previous) =>
     previous instanceof Placement ? previous.change(members) : Placement.build(members);
   const address = `127.0.0.1:${port}`;
+  const timing = { ...quickTiming, ...given.timing };
   const options = { name, address, zone: '', weight: 1_000, peers, partitionsCount, place, timing };
   const found = async (): Promise<ClusterNode> => {
     // What the node holds is known only then.

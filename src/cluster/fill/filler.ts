@@ -1,13 +1,15 @@
 // The loop that fills this node with pieces when it owns partitions whose past it lacks: after it has joined, replaced a lost
 // store, or taken over from a node that has gone. In place of a lost store, it takes the old windows from the bucket if it can.
 //
+// A joining member owns nothing yet. So while it replaces a lost store, the others own its partitions for a moment, and they wait.
+//
 // Pieces confirm nothing. Repair compares afterwards as always, and finds little to send. Until then it must leave these
 // partitions alone, or it would send them a second time. That wait ends by itself: this node ends it if no piece has arrived for
 // a while, and other nodes end it if they no longer hear from this one.
 import { errorMessage, reportIfBug } from '../../base/index.ts';
 import { onNextTick, type Timer } from '../../ports/index.ts';
 import type { Member } from '../cluster-state/index.ts';
-import type { Liveness, NodeName } from '../contracts.ts';
+import type { Liveness, NodeName, StoreId } from '../contracts.ts';
 import { commonFormats, type ToldFormats } from '../formats.ts';
 import { PartitionSet } from '../partition-set.ts';
 import type { Topology } from '../topology.ts';
@@ -58,6 +60,8 @@ export class Filler {
   /** A window that is stored a second time is no progress. */
   readonly #storedStartsMs = new Set<number>();
   #roundDueMs = 0;
+  /** When this node has first waited for each store that is joining. */
+  #joinersSinceMs = new Map<StoreId, number>();
   /** Undefined if the others think that this node fills nothing. */
   #toldMs: number | undefined;
   #timer: Timer | undefined;
@@ -161,9 +165,18 @@ export class Filler {
     if (!state.clocks.hasHeard) return;
     if (this.#lacking.length > 0) {
       this.#isPossible = this.#allReadPieces;
-      if (!this.#isWorking && clock.monotonicMs() >= this.#roundDueMs) void this.#work();
+      if (!this.#isWorking && clock.monotonicMs() >= this.#roundDueMs && !this.#awaitsJoiner()) void this.#work();
     }
     this.#tell();
+  }
+
+  /** A node may die while it joins, so the wait for it ends. */
+  #awaitsJoiner(): boolean {
+    const { state, timing } = this.#context;
+    const nowMs = state.clock.monotonicMs();
+    const joiners = state.otherMembers.filter((member) => member.state === 'joining');
+    this.#joinersSinceMs = new Map(joiners.map(({ store }) => [store, this.#joinersSinceMs.get(store) ?? nowMs]));
+    return this.#joinersSinceMs.values().some((sinceMs) => nowMs - sinceMs < timing.joinPatienceMs);
   }
 
   #noteLacking(): void {
@@ -209,12 +222,17 @@ export class Filler {
 
   /** Runs one round. Resolves with the reason if it has left partitions unfilled. */
   async #fill(lacking: readonly number[]): Promise<string | undefined> {
+    const { state } = this.#context;
+    const { topology } = state;
     const { senders, failure } = await this.#askForOffers();
     await this.handOver.beforeFill(senders);
+    // With other owners, this node lacks other partitions. The offers themselves often bring that news.
+    if (!state.topology.hasOwnersOf(topology)) return this.#stall?.reason;
     const reason = await this.#takeOver(senders, lacking);
     // Pieces may take weeks for what the bucket gives in hours, so they do not begin at its first failure.
     if (reason !== undefined && this.#stalledMs < takeoverPatienceShare * this.#context.timing.fillPatienceMs)
       return reason;
+    if (!state.topology.hasOwnersOf(topology)) return reason;
     const round = this.#roundOf(senders, lacking);
     if (!(await round.run()) || this.#stop.signal.aborted) return round.failure;
     // What nobody offers is complete as it is, unless a member that did not answer has it.

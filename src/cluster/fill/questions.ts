@@ -55,7 +55,7 @@ export const pieceQuestion = defineQuestion(
 const chunkRequest = struct({
   pieceId: uvarint,
   chunk: struct({ file: uvarint, offset: uvarint, sizeBytes: uvarint }),
-  /** The asking node is busy with clients, so the sender slows down. */
+  /** The asking node is busy with clients, or its writes have become slow. So the sender slows down. */
   isBusy: boolean,
 });
 

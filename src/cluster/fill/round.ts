@@ -2,9 +2,12 @@
 //
 // All senders that a window needs work at once. Their pieces are committed together, so the compactor merges them at most once. If a
 // sender fails, its partitions go to others that have them. What no sender could give is left for another round.
+//
+// If owners change, no further window begins. Those under way are finished, unless most of their partitions have gone to other nodes.
 import { errorMessage, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { CheckedPiece, PieceExtent, PieceWindow, StoredWindow } from '../../model/index.ts';
 import type { IncomingPiece, NodeName } from '../contracts.ts';
+import type { Topology } from '../topology.ts';
 import { chooseSender, overlap, type PlannedWindow, planWindows, type Sender } from './plan.ts';
 import { FillProgress } from './progress.ts';
 import type { FillContext } from './questions.ts';
@@ -35,12 +38,17 @@ export class Round {
   /** Pieces under way count far more than finished ones, which only make senders take turns. */
   readonly #loads = new Map<NodeName, number>();
   #ownWindows: readonly StoredWindow[] = [];
+  /** How many of the partitions this node owned at the beginning. */
+  readonly #ownedCount: number;
+  #verdict: { readonly topology: Topology; readonly isNeedless: boolean };
 
   constructor(context: FillContext, host: RoundHost, senders: readonly Sender[], lacking: readonly number[]) {
     const { comparedFromMs = Number.NEGATIVE_INFINITY, clock } = context.state;
     this.#context = context;
     this.#host = host;
     this.#lacking = Uint32Array.from(lacking);
+    this.#ownedCount = this.#countOwned();
+    this.#verdict = { topology: context.state.topology, isNeedless: false };
     this.#windows = planWindows(senders, lacking).filter(({ endMs }) => endMs > comparedFromMs);
     this.progress = new FillProgress(clock, this.#windows);
   }
@@ -56,14 +64,31 @@ export class Round {
     if (which === 'lacking') this.#ownWindows = await state.store.pieces.windows();
     const left = this.#windows.toReversed();
     const work = async (): Promise<void> => {
-      while (state.topology.hasOwnersOf(topology) && !this.#host.signal.aborted) {
+      while (state.topology.hasOwnersOf(topology) && !this.#isOver) {
         const window = left.pop();
         if (!window) return;
         await this.#fill(window);
       }
     };
     await Promise.all(Array.from({ length: windowsUnderWayMax }, work));
-    return left.length === 0;
+    return left.length === 0 && !this.#verdict.isNeedless;
+  }
+
+  #countOwned(): number {
+    const { state } = this.#context;
+    return this.#lacking.filter((partition) => state.isOwner(partition)).length;
+  }
+
+  /** Once true, it stays so. */
+  get #isOver(): boolean {
+    const { topology } = this.#context.state;
+    if (!this.#verdict.isNeedless && this.#verdict.topology !== topology)
+      this.#verdict = { topology, isNeedless: 2 * this.#countOwned() < this.#ownedCount };
+    return this.#verdict.isNeedless || this.#host.signal.aborted;
+  }
+
+  #refuseGoingOn(): void {
+    if (this.#isOver) throw new TimbalaError('PIECE_RELEASED', 'this node no longer needs these data files');
   }
 
   /** Never rejects. */
@@ -72,6 +97,7 @@ export class Round {
     const incoming: IncomingPiece[] = [];
     try {
       const { pieces, failed } = await this.#gather(window, incoming);
+      this.#refuseGoingOn();
       if (pieces.length > 0) await this.#commit(window, pieces);
       for (const partition of failed) this.unfinished.add(partition);
       if (failed.length === 0) this.progress.done(window, pieces.length > 0);
@@ -107,7 +133,7 @@ export class Round {
       }
     };
     const shareOut = async (wanted: Uint32Array): Promise<void> => {
-      const able = senders.filter(({ name }) => !this.#silent.has(name) && !failing.has(name));
+      const able = senders.filter(({ name }) => !this.#isOver && !this.#silent.has(name) && !failing.has(name));
       const share = chooseSender(able, wanted, (name) => this.#loads.get(name) ?? 0);
       if (!share) return wanted.forEach((partition) => failed.push(partition));
       const { name, partitions } = share.sender;
@@ -130,7 +156,7 @@ export class Round {
       const samplesCounts = hasParts ? await countSamples(state.store, extent) : [];
       into = await state.store.pieces.expect(extent, state.clusterState.deletes);
       const order = { sender, extent, samplesCounts, pieceId: this.#host.nextPieceId() };
-      const piece = await new Transfer(this.#context, order, this.#host.signal).run(into);
+      const piece = await new Transfer(this.#context, order, () => this.#refuseGoingOn()).run(into);
       incoming.push(into);
       return piece;
     } catch (error) {
@@ -168,7 +194,7 @@ export class Round {
 
   #failed({ startMs, endMs }: PieceWindow, node: NodeName, error: unknown): void {
     const { state, counters } = this.#context;
-    if (this.#host.signal.aborted) return;
+    if (this.#isOver) return;
     this.failure = errorMessage(error);
     counters.piecesFailed++;
     state.log.warn('piece-failed', { node, fromMs: startMs, toMs: endMs, reason: this.failure });

@@ -24,12 +24,13 @@ export interface PieceOrder {
 export class Transfer {
   readonly #context: FillContext;
   readonly #order: PieceOrder;
-  readonly #signal: AbortSignal;
+  readonly #refuseGoingOn: () => void;
 
-  constructor(context: FillContext, order: PieceOrder, signal: AbortSignal) {
+  /** `refuseGoingOn` is called before each question and before the check, and may throw. */
+  constructor(context: FillContext, order: PieceOrder, refuseGoingOn: () => void) {
     this.#context = context;
     this.#order = order;
-    this.#signal = signal;
+    this.#refuseGoingOn = refuseGoingOn;
   }
 
   /** Resolves with undefined if the sender has nothing that this node lacks. Throws the errors of the sender and of `into`. */
@@ -45,6 +46,7 @@ export class Transfer {
       // If this is lost, the sender gives up the piece a little later.
       exchange.ask(sender, pieceEndQuestion, { pieceId }, timing.copyDeadlineMs).catch(reportIfBug);
     }
+    this.#refuseGoingOn();
     return into.check();
   }
 
@@ -59,11 +61,13 @@ export class Transfer {
 
   /** The first failure closes `chunks`, which ends the other loops. Nothing is written after this has ended. */
   async #copy(chunks: Generator<PieceChunk>, into: IncomingPiece): Promise<void> {
-    const { state, counters } = this.#context;
+    const { state, counters, pacer } = this.#context;
     const { pieceId, sender } = this.#order;
     const copy = async (): Promise<void> => {
       for (const chunk of chunks) {
-        const { bytes } = await this.#ask(chunkQuestion, { pieceId, chunk, isBusy: state.store.isBusy });
+        const isBusy = state.store.isBusy || pacer.areWritesSlowed;
+        const { bytes } = await this.#ask(chunkQuestion, { pieceId, chunk, isBusy });
+        pacer.noteReceived(sender, bytes.length);
         counters.pieceBytesReceived += bytes.length;
         if (bytes.length !== chunk.sizeBytes) throw new TimbalaError('PIECE_INVALID', `${sender} sent half a chunk`);
         await into.write(chunk, bytes);
@@ -76,7 +80,7 @@ export class Transfer {
   async #ask<Request, Reply>(question: Question<Request, Reply>, request: Request): Promise<Reply> {
     const { exchange, timing, state } = this.#context;
     for (let attempt = 1; ; attempt++) {
-      this.#signal.throwIfAborted();
+      this.#refuseGoingOn();
       try {
         return (await exchange.ask(this.#order.sender, question, request, timing.copyDeadlineMs)).body;
       } catch (error) {

@@ -163,10 +163,12 @@ export class RepairAnswerer {
   }
 
   async #take({ from, body, samples }: Asked<CopyBody>): Promise<void> {
-    const state = this.#state;
+    const { state, pacer } = this.#context;
     this.#leases.heard(from);
     if (samples) {
-      if (state.store.isBusy) throw new TimbalaError('PEER_BUSY', `${state.name} is busy and accepts no copies now`);
+      if (state.store.isBusy || pacer.areWritesSlowed)
+        throw new TimbalaError('PEER_BUSY', `${state.name} is busy and accepts no copies now`);
+      pacer.noteReceived(from, samples.bytes.length);
       const { dropsCount } = state;
       const cells = await state.store.append(samples, 'copied');
       state.noteCopied(cells);

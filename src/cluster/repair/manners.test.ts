@@ -1,38 +1,10 @@
-// What keeps repair from harm: its pace, its patience, and that nothing is sent twice.
+// What keeps repair from harm: its patience, and that nothing is sent twice.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
-import { type ErrorCode, mib, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
+import { type ErrorCode, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
 import { Backoff } from './backoff.ts';
 import { Leases } from './leases.ts';
-import { Pacer } from './pacer.ts';
-
-/** How long it takes to send so much, virtually. */
-async function sendingMs(clock: SimClock, pacer: Pacer, bytesCount: number): Promise<number> {
-  const startedMs = clock.monotonicMs();
-  for (let sent = 0; sent <= bytesCount; sent += mib) await clock.runUntil(pacer.take(mib));
-  return clock.monotonicMs() - startedMs;
-}
-
-test('copies have a limit of bytes per second, which is halved while a node is busy, and recovers', async () => {
-  const clock = new SimClock(0);
-  const pacer = new Pacer(clock);
-  const freelyMs = await sendingMs(clock, pacer, 256 * mib);
-  assert.ok(freelyMs > 3 * secondMs && freelyMs < 5 * secondMs, `${freelyMs} ms`);
-  const before = pacer.bytesPerSecond;
-  await clock.advance(5 * secondMs);
-  pacer.slowDown();
-  // One busy node complains of every copy that it is sent.
-  pacer.slowDown();
-  assert.equal(pacer.bytesPerSecond, before / 2);
-  for (let times = 0; times < 100; times++) {
-    await clock.advance(2 * secondMs);
-    pacer.slowDown();
-  }
-  assert.equal(pacer.bytesPerSecond, mib);
-  await sendingMs(clock, pacer, 512 * mib);
-  assert.equal(pacer.bytesPerSecond, before);
-});
 
 test('an owner that does not respond is asked less and less often, one that answered soon again', async () => {
   const clock = new SimClock(0);
