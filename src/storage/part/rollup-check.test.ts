@@ -93,3 +93,13 @@ test('only values before the first NaN count as finite, even if a rollup claims 
   assert.equal(check.areRight(0, stale), false);
   assert.equal(check.finiteCount, 60);
 });
+
+test('timestamps that earlier series have left in the buffer do not make right rollups wrong', () => {
+  const check = new RollupCheck(part);
+  assert.ok(check.areRight(0, samples));
+  const reused = new SampleBuffer(2 * samples.count);
+  reused.timestampsMs.fill(samples.timestampsMs[0] as number).set(samples.timestampsMs.subarray(0, samples.count));
+  reused.values.set(samples.values.subarray(0, samples.count));
+  reused.count = samples.count;
+  assert.ok(check.areRight(0, reused));
+});

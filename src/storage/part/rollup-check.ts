@@ -102,8 +102,9 @@ export class RollupCheck {
     const runs = this.#runs;
     const run = this.#runsEnd;
     const firstMs = numbers[at + rollupAt.firstMs] as number;
-    const from =
-      timestampsMs[this.#nextFrom] === firstMs ? this.#nextFrom : lowerBound(timestampsMs, 0, count, firstMs);
+    // Beyond `count`, the buffer has the timestamps of earlier series.
+    const isNext = this.#nextFrom < count && timestampsMs[this.#nextFrom] === firstMs;
+    const from = isNext ? this.#nextFrom : lowerBound(timestampsMs, 0, count, firstMs);
     const storedCount = numbers[at + rollupAt.count] as number;
     if (!(Number.isInteger(storedCount) && storedCount > 0 && from + storedCount <= count)) return false;
     const to = (this.#nextFrom = (from + storedCount) | 0);
