@@ -169,12 +169,12 @@ function fetchedCount({ process }: LocalNode): number {
   return windows.reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
-/** It begins to ask when the node has all samples, because each answer costs all members some CPU time. */
+/** It begins to ask when pieces have brought nearly all, because each answer costs all members CPU time. Repair may bring the rest. */
 async function untilMayStop({ nodes }: LocalCluster, node: LocalNode, samplesCount: number): Promise<void> {
   const { url } = nodes.find((other) => other !== node) ?? node;
   const mayStop = async (): Promise<boolean> => (await fetch(`${url}/-/may-stop`, { method: 'HEAD' })).ok;
   const deadlineMs = performance.now() + timeoutMs;
-  while (fetchedCount(node) < samplesCount || !(await mayStop())) {
+  while (fetchedCount(node) < 0.99 * samplesCount || !(await mayStop())) {
     if (performance.now() > deadlineMs) throw new Error('the node was not filled within an hour');
     await sleep(mayStopPollMs);
   }
