@@ -123,14 +123,3 @@ function nextBit(words: Uint32Array, from: number, count: number, wanted: boolea
   // `word & -word` leaves only the lowest set bit; its index is 31 minus the leading zeros.
   return Math.min(count, index * 32 + 31 - Math.clz32(word & -word));
 }
-
-/** How many of these numbers are at most `limit`. Of runs, it is odd if they contain that position. */
-export function countUpTo(ascending: ArrayLike<number>, limit: number): number {
-  let low = 0;
-  for (let high = ascending.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if ((ascending[middle] as number) <= limit) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
