@@ -23,6 +23,7 @@ const turnsCount = 1 + warmUpTurnsCount + warmTurnsCount;
 const idlePollMs = 100;
 /** V8 collects an idle heap within two minutes. */
 const restMs = 130 * secondMs;
+const restMemory = 'Q7 memory at rest';
 
 /** Waits until the servers have stored and merged what they got, so that this does not count as the time of a query. */
 async function untilIdle(group: readonly Started[]): Promise<void> {
@@ -121,6 +122,7 @@ async function measureRound(options: BenchOptions, group: readonly Started[], na
     await takeTurns({ name: 'Q7 disk', isNew: true, endMsAt }, again, site, into);
     progress('Q7 disk: resting');
     await sleep(restMs);
+    for (const { peer, server } of again) into.add(restMemory, 'MB', peer.name, server.memory().residentBytes / 1e6);
     await askAll(again, flushedMs, 'Q7 disk, after rest', into);
     await takeTurns({ name: 'Q7 disk and head', isNew: false, endMsAt: now }, again, site, into);
     await compareAll(again, now());
@@ -142,10 +144,25 @@ function summarized(rows: readonly Row[], peers: readonly Peer[]): Row[] {
   });
 }
 
+function restAgainstWarm(means: readonly Row[]): Row[] {
+  const [rested, warm] = ['after rest', 'warm'].map((state) =>
+    means.find(({ what }) => what === `Q7 disk, ${state}, CPU time: geometric mean`),
+  );
+  if (!rested || !warm) return [];
+  const figures = new Map(
+    rested.figures.entries().map(([name, ms]) => [name, ms / (warm.figures.get(name) ?? Number.NaN)]),
+  );
+  return [{ what: 'Q7 a turn after rest against a warm one', unit: 'times', figures }];
+}
+
 /** `names` chooses among 'head' and 'disk'. */
 export async function benchPanels(options: BenchOptions, names: RegExp): Promise<Row[]> {
   const into = new Measurements();
   for (let round = 0; round < options.rounds; round++)
     await withGroup(options, rotated(options.peers, round), (group) => measureRound(options, group, names, into));
-  return summarized(into.rows(), options.peers);
+  const { memory = [], times = [] } = Object.groupBy(into.rows(), ({ what }) =>
+    what === restMemory ? 'memory' : 'times',
+  );
+  const means = summarized(times, options.peers);
+  return [...means, ...restAgainstWarm(means), ...memory];
 }

@@ -43,6 +43,7 @@ const targets = [
   target('Q7', /^Q7 head, warm, CPU time: geometric/, ['≤', 1, before], ['≤', 0.7, vm]),
   target('Q7', /^Q7 disk, warm, CPU time: geometric/, ['≤', 0.88, before], ['≤', 0.65, vm]),
   target('Q7', /^Q7 disk, a part that was never read, CPU time: geometric/, ['≤', 0.92, before]),
+  target('Q7', /^Q7 a turn after rest against/, ['≤', 1.5]),
   target('R1', /^R1 replayed/, ['≥', 2, prometheus]),
   target('R1', /^R1 first write/, ['≤', 1000]),
   target('C1', /^C1 (?!.*second load).*until all are quiet$/, ['≥', 2, vm]),
