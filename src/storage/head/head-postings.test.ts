@@ -113,3 +113,22 @@ test('with slots, only series with samples in one of them are selected', () => {
   assert.deepEqual(index.labelValues('i', [], { slots: [slots[1] as number] }), ['70']);
   assert.equal(head.deadSeriesShare(), 0.98);
 });
+
+test('a repeated list or column of label values decodes none again, unless the list would displace the cache', (t) => {
+  const head = Head.create(module, { bytesMax: 8 * 1024 * 1024 });
+  const refs = Uint32Array.from({ length: 100 }, (_, i) => register(head, Labels.of({ __name__: 'm', pod: `p${i}` })));
+  const reader = HeadReader.attach(module, head.memory);
+  const { mock } = t.mock.method(reader, 'pairValue');
+  const decodedAgainCount = (read: (index: HeadIndex) => unknown, cacheBytes?: number): number => {
+    const index = new HeadIndex(reader, cacheBytes);
+    const first = read(index);
+    mock.resetCalls();
+    assert.deepEqual(read(index), first);
+    return mock.callCount();
+  };
+  const list = (index: HeadIndex) => index.labelValues('pod', []);
+  const column = (index: HeadIndex) => [...refs.keys()].map(index.valuesOf(refs, 'pod') ?? assert.fail());
+  assert.equal(decodedAgainCount(list), 0);
+  assert.equal(decodedAgainCount(column), 0);
+  assert.equal(decodedAgainCount(list, 40_000), refs.length);
+});
