@@ -1,11 +1,10 @@
 // Finds the metrics that a broad read may need: those of which its selector finds a recent series. If that can't be found out, the read
 // may need any metric.
-import { dayMs, reportIfBug, secondMs } from '../../base/index.ts';
+import { reportIfBug, secondMs } from '../../base/index.ts';
 import { tenantLabel } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { LabelRequest } from '../../promql/index.ts';
 import { parseSelector } from '../../promql/parse/index.ts';
-import { unreadDaysMin } from './days.ts';
 import type { KnownBroadRead } from './last-reads.ts';
 
 /** For all selectors of a report together. */
@@ -18,13 +17,16 @@ export type FindMetrics = (tenant: string, request: LabelRequest, timeoutMs: num
 export class BroadNeeds {
   readonly #clock: Clock;
   readonly #findMetrics: FindMetrics;
+  readonly #sinceMs: number;
   /** Several users may have read the same selector. */
   readonly #found = new Map<string, ReadonlySet<string> | 'any'>();
   #deadlineMs: number | undefined;
 
-  constructor(clock: Clock, findMetrics: FindMetrics) {
+  /** A series is recent if it has a sample from `sinceMs` on. */
+  constructor(clock: Clock, findMetrics: FindMetrics, sinceMs: number) {
     this.#clock = clock;
     this.#findMetrics = findMetrics;
+    this.#sinceMs = sinceMs;
   }
 
   async of(tenant: string, { needs }: KnownBroadRead): Promise<ReadonlySet<string> | 'any'> {
@@ -42,7 +44,7 @@ export class BroadNeeds {
     try {
       // A selector that was cut does not parse. Only a reader of several tenants sees their label, so the lookup leaves it out.
       const matchers = parseSelector(selector).filter(({ name }) => name !== tenantLabel);
-      const range = { startMs: clock.nowMs() - unreadDaysMin * dayMs, endMs: Number.MAX_SAFE_INTEGER };
+      const range = { startMs: this.#sinceMs, endMs: Number.MAX_SAFE_INTEGER };
       return new Set(await this.#findMetrics(tenant, { selectors: [matchers], ...range }, leftMs));
     } catch (error) {
       return reportIfBug(error) ?? 'any';

@@ -42,12 +42,13 @@ export class RecordFile {
       if (!bytes) return;
       const saved = JSON.parse(utf8Text(bytes)) as SavedRecord;
       if (saved.version !== 1) throw new Error('a later release has written it');
-      record.merge(saved, today);
-      record.isChanged = !lock.isMarked;
-      if (saved.directory === undefined) return;
-      // The original may have served reads since the copy was made. A member learns of those from the others.
-      if (!isMember && saved.directory !== disk.identity()) record.lose(anyTenant, today, 'copy');
-      if (!lock.isMarked) record.lose(anyTenant, today, 'release');
+      // The original may have served reads since the copy was made. A member gets those from the others, and the arrivals with them.
+      // If all members are copies, nobody knows an arrival, so the ages begin again.
+      const isCopy = saved.directory !== undefined && saved.directory !== disk.identity();
+      record.merge(isCopy && isMember ? { ...saved, arrivals: [] } : saved, today);
+      record.isChanged = isCopy || !lock.isMarked;
+      if (isCopy && !isMember) record.lose(anyTenant, today, 'copy');
+      if (saved.directory !== undefined && !lock.isMarked) record.lose(anyTenant, today, 'release');
     } catch (error) {
       reportIfBug(error);
       const consequence = 'the other members send theirs; without any, reads are observed from today';

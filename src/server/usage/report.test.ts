@@ -166,6 +166,19 @@ test('lists and patterns mark their metrics, and broad reads stand beside those 
   assert.equal((await site.warningsOf('errors', { unreadDaysCount: 46 })).length, 1);
 });
 
+test('a broad read stays beside its metrics after long downtime, or while the clock is ahead', async () => {
+  const site = new Site();
+  site.observe(40);
+  site.read([['job', '=', 'cpu']]);
+  const newestMs = site.today * dayMs;
+  site.today += 400;
+  site.observe(1);
+  const findOld: ReportSources['findMetrics'] = async (tenant, request) =>
+    request.startMs <= newestMs ? findMetrics(tenant, request) : [];
+  const sources = { clock: new SimClock(site.today * dayMs), findMetrics: findOld };
+  assert.deepEqual(await site.warningsOf('cpu', {}, sources), ['{job="cpu"}']);
+});
+
 test('a broad read whose metrics are unknown may need any', async () => {
   const site = new Site();
   site.read([['job', '=', 'cpu']]);

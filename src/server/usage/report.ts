@@ -154,7 +154,9 @@ async function withBroadReads(
 ): Promise<Pick<UsagePage, 'metrics' | 'broadReads'>> {
   const metrics = rows.map((row) => ({ ...row, broadReadIndexes: [] as number[] }));
   const byTenant = Map.groupBy(metrics, ({ tenant }) => tenant);
-  const needs = new BroadNeeds(clock, findMetrics);
+  // After downtime, or with a clock that is ahead, the last five weeks of the calendar have no series.
+  const sinceDay = Math.min(order.today - unreadDaysMin, ...order.record.observedDays.slice(-unreadDaysMin));
+  const needs = new BroadNeeds(clock, findMetrics, sinceDay * dayMs);
   const broadReads: BroadRead[] = [];
   for (const { sums, broad } of reports) {
     const { tenant } = sums;

@@ -92,7 +92,12 @@ test('observation begins again after a release that has ignored the file, and in
   assert.deepEqual([(await reverted.read()).loss, reverted.lock.isMarked], [[20_001, 'release'], true]);
   const copied = golden.replace('here', 'there');
   assert.deepEqual((await new Run(copied).read()).loss, [20_001, 'copy']);
-  assert.deepEqual((await new Run(copied).read({ isMember: true })).loss, [19_997, 'member']);
+});
+
+test('the copy of a member keeps its reads, but knows no arrival until another member tells it', async () => {
+  const { saved, loss } = await new Run(golden.replace('here', 'there')).read({ isMember: true });
+  assert.deepEqual(loss, [19_997, 'member']);
+  assert.deepEqual(saved, { ...(JSON.parse(withRead(golden)) as PlainRecord), arrivals: [] });
 });
 
 /** One other member, which only takes news. */
