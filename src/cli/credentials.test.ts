@@ -24,7 +24,10 @@ test('a mistake says what is wrong, and quotes no token', () => {
     [['?token_file=a', 'a:SECRET', {}], /give only one/],
     [['', ':', { TIMBALA_TOKEN: 'SECRET\nSECRET' }], /TIMBALA_TOKEN has spaces, lines/],
     [['', ':', { TIMBALA_TOKEN_FILE: scratch.write('empty', '\n') }], /empty is empty/],
-    [['', ':', { TIMBALA_TOKEN_FILE: `${scratch.directory}/missing` }], /missing/],
+    [
+      ['', ':', { TIMBALA_TOKEN_FILE: `${scratch.directory}/missing` }],
+      /missing can't be read: .*TIMBALA_TOKEN_FILE names/,
+    ],
   ];
   for (const [given, expected] of mistakes)
     assert.throws(

@@ -28,7 +28,16 @@ function ofToken(source: string, read: () => string): Credentials {
   return { kind: 'token', source, authorization };
 }
 
-const ofTokenFile = (path: string): Credentials => ofToken(path, () => readTextSync(path, 'CLUSTER_NOT_REACHED'));
+/** `namedBy`: where the path comes from. A variable may have been set long ago. */
+function ofTokenFile(path: string, namedBy: string): Credentials {
+  return ofToken(path, () => {
+    try {
+      return readTextSync(path, 'CLUSTER_NOT_REACHED');
+    } catch (error) {
+      throw error instanceof TimbalaError ? mistake(`${error.fields.what}; ${namedBy} names this file`) : error;
+    }
+  });
+}
 
 /**
  * `pair` is the decoded `NAME:PASSWORD` of the URL. The address wins over the variables, because the two nodes of a comparison may need
@@ -38,10 +47,10 @@ export function credentialsOf(url: URL, pair: string, environment: Environment):
   const named = url.searchParams.get('token_file');
   if (named !== null && pair !== ':')
     throw mistake('the address of the node has both a password and token_file; give only one');
-  if (named !== null) return ofTokenFile(named);
+  if (named !== null) return ofTokenFile(named, 'token_file');
   if (pair !== ':') return { kind: 'password', authorization: () => `Basic ${Buffer.from(pair).toString('base64')}` };
   const [text, path] = [environment[tokenVariables.text], environment[tokenVariables.file]];
   if (text && path) throw mistake(`both ${tokenVariables.text} and ${tokenVariables.file} are set; set only one`);
-  if (path) return ofTokenFile(path);
+  if (path) return ofTokenFile(path, tokenVariables.file);
   return text ? ofToken(tokenVariables.text, () => text) : undefined;
 }
