@@ -71,7 +71,7 @@ function Store({ status }: { readonly status: StorageStatusPage }) {
         <h2>Bucket</h2>
         <Bucket bucket={status.bucket} />
       </section>
-      <section class="storage-section">
+      <section class="storage-section storage-windows">
         <h2>By time</h2>
         {windows.length === 0 ? (
           <p class="quiet-text">
