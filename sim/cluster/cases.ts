@@ -323,6 +323,28 @@ export const raisedThenFlushed: Case = async (seed, plant) => {
   return stage.end();
 };
 
+/**
+ * A node comes back, and takes a sample before it hears that the retention was shortened past it. Meanwhile a node that is cut off has
+ * raised the retention again, which readers can't know.
+ */
+const shortenedUnheard: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 5);
+  const { cluster } = stage;
+  const [stale, reader, alone] = [stage.owner(0), stage.owner(1), stage.other()];
+  stage.split(stale);
+  void stage.node(alone).setRetention(3 * hourMs);
+  await stage.pass(8 * secondMs);
+  cluster.network.heal();
+  stage.split(alone);
+  void stage.node(alone).setRetention(12 * hourMs);
+  Object.assign(cluster.network.conditions, { delayMsMin: 200, delayMsMax: 210 });
+  await stage.pass(100);
+  stage.write(stale, { ...cluster.newSample(series), timestampMs: cluster.nowMs - 5 * hourMs });
+  await stage.pass(8 * secondMs);
+  await stage.read(reader);
+  return stage.end();
+};
+
 /** Other owners send an owner the samples that it missed. It learns of a delete before they do. */
 export const deletedWhileSent: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 3);
@@ -411,6 +433,7 @@ export const cases: Readonly<Record<string, Case>> = {
   heardWhileLoading,
   writtenWhileDropping,
   raisedThenFlushed,
+  shortenedUnheard,
   deletedWhileSent,
   correctedWhileAway,
   repairedDuringRead,

@@ -375,7 +375,8 @@ export interface DecodedRequest {
   readonly writeId: number;
   /** Valid samples only. */
   readonly samplesCount: number;
-  /** The newest timestamp of the valid samples; −∞ if there are none. */
+  /** The oldest and the newest timestamp of the valid samples; ∞ and −∞ if there are none. */
+  readonly oldestMs: number;
   readonly newestMs: number;
   /** The groups of the valid samples, each once. If no groups were set, each partition is its own group. */
   readonly groups: Uint16Array<ArrayBuffer>;

@@ -190,14 +190,18 @@ suite('replica store', () => {
       assert.equal(await clock.runUntil(store.newestMs()), undefined);
       const refused = sample(3, startMs + 5 * hourMs);
       const samples = [
+        sample(1, startMs - 3 * hourMs),
         sample(1, startMs - 9),
         sample(1, startMs - 7),
         sample(1, startMs - 8),
         sample(2, startMs - hourMs),
         refused,
       ];
-      const decoded = await clock.runUntil(store.decode(body(samples)));
-      assert.deepEqual([decoded.newestMs, decoded.hasCurrentGroups()], [startMs - 7, true]);
+      const decoded = await clock.runUntil(store.decode(body(samples), { fromMs: startMs - 2 * hourMs }));
+      assert.deepEqual(
+        [decoded.oldestMs, decoded.newestMs, decoded.hasCurrentGroups()],
+        [startMs - hourMs, startMs - 7, true],
+      );
       await clock.runUntil(decoded.append(new Set(decoded.partitions)));
       assert.equal(await clock.runUntil(store.newestMs()), startMs - 7);
       await clock.runUntil(a.replica.storage.ingester.flushNow());

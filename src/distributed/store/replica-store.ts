@@ -380,6 +380,7 @@ function rulesOf(deletes: readonly DeleteRequest[]): RequestedDelete[] {
 /** A decoded request of a client. The ingester keeps it for the protocols. */
 class ReplicaWrite {
   readonly samplesCount: number;
+  readonly oldestMs: number;
   readonly newestMs: number;
   /** One partition for each group (`setGroups`) in the request. It stands for the whole group. */
   readonly partitions: Uint32Array;
@@ -396,13 +397,14 @@ class ReplicaWrite {
 
   constructor(
     ingester: ReplicaIngester,
-    { writeId, samplesCount, newestMs, groups, rejections, written, hasCompanions, payloads }: DecodedRequest,
+    { writeId, samplesCount, oldestMs, newestMs, groups, rejections, written, hasCompanions, payloads }: DecodedRequest,
     appended: (append: () => Promise<AppendedCells>) => Promise<Float64Array>,
     release: () => void,
     hasCurrentGroups: () => boolean,
   ) {
     this.release = release;
     this.hasCurrentGroups = hasCurrentGroups;
+    this.oldestMs = oldestMs;
     this.newestMs = newestMs;
     this.#ingester = ingester;
     this.#appended = appended;

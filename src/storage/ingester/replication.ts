@@ -132,7 +132,7 @@ export class IngesterReplication {
       const { columns, bodies, rejections, written } = this.#host.ifItCanFit(live, before, () =>
         ingest.take(request, live, this.#tombstones, answers ? { ...taken, answers } : taken),
       );
-      const newestMs = newestMsOf(columns);
+      const { oldestMs, newestMs } = timeSpanOf(columns);
       head.stageCopy(columns);
       head.markPassing();
       if (this.#groupedHeadId !== headId) head.setGroups(this.#destinations.groupOf);
@@ -146,6 +146,7 @@ export class IngesterReplication {
         return {
           writeId,
           samplesCount,
+          oldestMs,
           newestMs,
           groups,
           rejections,
@@ -384,16 +385,20 @@ export class IngesterReplication {
 }
 
 /** Leaves out the rows of refused series. It reads the timestamps in halves, because a bigint for each would be allocated. */
-function newestMsOf({ refs, samplesEnd, timestampsMs }: SampleBatch): number {
+function timeSpanOf({ refs, samplesEnd, timestampsMs }: SampleBatch): Pick<DecodedRequest, 'oldestMs' | 'newestMs'> {
   const halves = new Int32Array(timestampsMs.buffer, timestampsMs.byteOffset, 2 * timestampsMs.length);
+  let oldestMs = Number.POSITIVE_INFINITY;
   let newestMs = Number.NEGATIVE_INFINITY;
   for (let row = 0, at = 0; row < refs.length; row++) {
     const end = samplesEnd[row] as number;
     if ((refs[row] as number) >= rejectedRef) at = end;
-    for (; at < end; at++)
-      newestMs = Math.max(newestMs, (halves[2 * at + 1] as number) * 2 ** 32 + ((halves[2 * at] as number) >>> 0));
+    for (; at < end; at++) {
+      const timeMs = (halves[2 * at + 1] as number) * 2 ** 32 + ((halves[2 * at] as number) >>> 0);
+      if (timeMs < oldestMs) oldestMs = timeMs;
+      if (timeMs > newestMs) newestMs = timeMs;
+    }
   }
-  return newestMs;
+  return { oldestMs, newestMs };
 }
 
 function encodeStaged(
