@@ -49,11 +49,12 @@ export class Provider {
    * are what the provider has said after this call began.
    */
   async demand(suffice: (facts: ProviderFacts) => boolean | Promise<boolean>): Promise<boolean> {
-    const isEnough = async (): Promise<boolean> => this.facts !== undefined && suffice(this.facts);
     const running = this.#fetching;
     // A provider that has just failed is not awaited a second time.
     if (running && !(await running)) return false;
-    if (await isEnough()) return true;
+    const { facts } = this;
+    // The fetch of another caller may begin and end while `suffice` verifies a signature.
+    if ((facts && (await suffice(facts))) || this.facts !== facts) return true;
     const nowMs = this.#ports.clock.monotonicMs();
     if (nowMs < this.#demandedMs + demandGapMs) return this.#fetching ?? false;
     this.#demandedMs = nowMs;

@@ -12,8 +12,10 @@ import type { HttpRequest } from '../../../ports/index.ts';
 import { InlineWorkers } from '../../inline-workers.ts';
 import type { ThreadPorts } from '../../role.ts';
 import { Gate } from '../gate.ts';
+import type { OidcSettings } from '../oidc-config.ts';
 import type { Role } from '../permissions.ts';
 import { parseWebConfig } from '../web-config.ts';
+import { Provider } from './provider.ts';
 
 const startSeconds = 1_800_000_000;
 const hashes = new NodeHashes();
@@ -99,7 +101,8 @@ async function open(t: TestContext, grants: readonly object[] = usualGrants, fai
       .join(' ');
   };
   const reload = (...given: Parameters<typeof configOf>): void => gate.configure(configOf(...given));
-  return { gate, provider, clock, log, claimsOf, sign, outcomeOf, reload };
+  const connect = (): Provider => new Provider(configOf(grants).oidc as OidcSettings, ports);
+  return { gate, provider, clock, log, claimsOf, sign, outcomeOf, reload, connect };
 }
 
 const carol = 'oidc:carol read {namespace="shop"}';
@@ -333,6 +336,16 @@ test('an unknown key causes a fetch at most every ten seconds, and gets 503 in b
     carol,
   ]);
   assert.equal(provider.fetchesCount, 3);
+});
+
+test('a request gets the keys that another has fetched while it was trying the old ones', async (t) => {
+  const provider = (await open(t)).connect();
+  t.after(() => provider.close());
+  const whileAnotherFetches = async (): Promise<boolean> => {
+    assert.equal(await provider.demand(() => false), true);
+    return false;
+  };
+  assert.equal(await provider.demand(whileAnotherFetches), true);
 });
 
 test('the keys are fetched every five minutes, and the last good ones outlast an outage', async (t) => {
