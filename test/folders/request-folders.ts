@@ -175,8 +175,10 @@ export async function requestFolders(): Promise<string> {
   try {
     await cluster.start();
     await cluster.ready();
-    await tracer.start();
     const { url } = cluster.at(0);
+    // Only the first read of a day is told to the other members, so the traced query must not be that one.
+    await (await fetch(`${url}/api/v1/query?query=followed`)).text();
+    await tracer.start();
     for (let triesLeft = triesMax; ; triesLeft--) {
       const nowMs = Date.now();
       const body = writeBody(

@@ -50,6 +50,8 @@ test('the costliest metric comes first, and ticked rows give a rule', async (t) 
     if (calendar.day < 3 || calendar.day > 33) await write(dayOfScrapes());
     await client.get('status/usage');
   }
+  // The browser keeps the real time, and draws its last hour.
+  await write([Date.now() - minuteMs]);
   for (const action of ['flush', 'compact']) await client.send(`/internal/${action}`, { method: 'POST' });
   await client.get('query', { query: 'http_requests_total' });
   for (const pod of [20, 21, 22, 22]) await client.send(`/federate?match[]={pod="${pod}"}`);
