@@ -61,6 +61,7 @@ const addedFormats: Readonly<Record<ReleaseVersion, string>> = {
   '0.5.0': 'scraped generated',
   '0.6.0': 'changes agreement',
   '0.7.0': 'room gaps bitmaps compressed usage',
+  '0.8.0': 'selectors vouchers news',
 };
 
 function formatsOf(version: ReleaseVersion): Record<string, number> {

@@ -98,7 +98,7 @@ suite('releases in an API server', { skip: withoutHelm || withoutApiServer }, ()
   let earlierFolder: string;
   /** The chart of 0.3.0 is the last one without accounts, security contexts and checks of the values. */
   const earlierChart = (version: ReleaseVersion = '0.3.0'): string => join(earlierFolder, version, 'deploy', 'chart');
-  const earlierVersions = ['0.3.0', '0.4.0', '0.5.0', '0.6.0', lastReleaseVersion] as const;
+  const earlierVersions = ['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', lastReleaseVersion] as const;
   const hasToken = async (release: Release): Promise<boolean> =>
     (await release.pod()).volumes?.some(({ name }) => name.startsWith('kube-api-access')) ?? false;
 

@@ -20,13 +20,15 @@ const releaseCommits = {
   '0.6.0': '2af770a697c3a7d8d2ddee24b36d1b7795506732',
   /** Calls itself 0.7.0-dev. */
   '0.7.0': 'eb2f49df5913381180a6cb598b1cfa4be1d16f33',
+  /** Calls itself 0.8.0-dev. */
+  '0.8.0': '79a47eb768e21e116c8d1fd1d9bbde66aec0f9f7',
 } as const;
 
 export type ReleaseVersion = keyof typeof releaseCommits;
 
 export const releaseVersions = Object.keys(releaseCommits) as ReleaseVersion[];
 
-export const lastReleaseVersion: ReleaseVersion = '0.7.0';
+export const lastReleaseVersion: ReleaseVersion = '0.8.0';
 
 function run(command: string, commandArguments: readonly string[], cwd: string, input?: Uint8Array): Buffer {
   const options = { cwd, maxBuffer: 1 << 30, ...(input ? { input } : {}) };
