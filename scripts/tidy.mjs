@@ -29,6 +29,8 @@ const all = [
   'backup',
   'distributed',
   'api',
+  'access',
+  'usage',
   'import',
   'export',
   'node',
@@ -62,6 +64,8 @@ export const importTable = {
   backup: { modules: ['base', 'ports', 'model', 'storage'], types: ['wasm'] },
   distributed: { modules: ['base', 'ports', 'model', 'storage', 'promql'], types: ['cluster'] },
   api: { modules: ['base', 'ports', 'model', 'wire', 'documents'], types: ['promql', 'storage'] },
+  access: { modules: ['base', 'model', 'documents', 'limits', 'targets', 'api'], types: ['ports'] },
+  usage: { modules: ['base', 'model', 'storage', 'promql', 'cluster'], types: ['ports', 'api'] },
   import: { modules: ['base', 'model', 'wire'], types: ['ports'] },
   export: { modules: ['base', 'model', 'wire'], types: ['ports'] },
   node: { modules: ['base', 'ports'], types: [] },
@@ -77,6 +81,7 @@ export const importTable = {
       'rules',
       'forward',
       'backup',
+      'access',
       'import',
       'export',
       'node',
@@ -193,12 +198,16 @@ function* fileProblems(file) {
   }
 }
 
-/** The imports of each file of the product, the simulator and the benchmarks, those of types too. Tests are left out. */
+const staticImport = /^(?:import|export)\s[^;]*?from '(\.[^']+)'/gm;
+/** Only for `src/`: the pages of the interface load parts through the list that loads the pages. */
+const anyImport = /(?:^(?:import|export)\s[^;]*?from |\bimport\()'(\.[^']+)'/gm;
+
+/** The imports of each file of the product, the simulator and the benchmarks, those of types and `import()` too. Tests are left out. */
 function ownImports(files) {
   const own = files.filter((file) => /^(?:src|ui|sim|bench|kernels)\//.test(file) && !isTestFile(file));
   const importsOf = (file) =>
     Array.from(
-      readFileSync(join(root, file), 'utf8').matchAll(/^(?:import|export)\s[^;]*?from '(\.[^']+)'/gm),
+      readFileSync(join(root, file), 'utf8').matchAll(file.startsWith('src/') ? anyImport : staticImport),
       ([, path]) => normalize(join(dirname(file), file.startsWith('kernels/') ? `${path}.ts` : path)),
     );
   return new Map(own.map((file) => [file, importsOf(file)]));

@@ -7,7 +7,7 @@ import { limitKeys, limitsSection } from '../../src/limits/parse.ts';
 import { relabelStep } from '../../src/relabel/index.ts';
 import { alertingSection } from '../../src/rules/settings/alerting.ts';
 import { inheritedKeys, jobShape } from '../../src/scrape/settings/job-shape.ts';
-import { webFileShape } from '../../src/server/access/web-config.ts';
+import { webFileShape } from '../../src/access/web-config.ts';
 import { ignoredKeys } from '../../src/server/config-files/section-names.ts';
 import { placeKeys } from '../../src/server/object-places.ts';
 import { keysAt } from '../../src/server/sections.ts';

@@ -13,7 +13,6 @@ import {
   type GeneratedSettings,
   loadGenerated,
   loadNodeFile,
-  loadWebConfig,
   lostLabelProblems,
   type NodeFile,
   parseDurationMs,
@@ -82,7 +81,7 @@ function givenStepMs(options: RuleCommand['options']): number | undefined {
 
 /** Returns false if it is not a file for --web-config-file. */
 async function checkWebConfig(path: string, text: string, { print }: Ports): Promise<boolean> {
-  const { isWebConfig, parseWebConfig } = await loadWebConfig();
+  const { isWebConfig, parseWebConfig } = await import('../access/index.ts');
   if (!isWebConfig(text, path)) return false;
   const { users, tokens, oidc } = parseWebConfig(text, path, (named) => read(beside(path, named)));
   if (oidc?.connection.tls) settingChecks.checkTls(oidc.connection.tls);

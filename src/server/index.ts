@@ -23,9 +23,6 @@ export {
   parseSwitch,
 } from './options.ts';
 export type { StorageStart, ThreadPorts } from './role.ts';
-
-/** For `timbala config check`. A node without the file does not load this. */
-export const loadWebConfig = () => import('./access/index.ts');
 export { loadNodeFile } from './config-files/configuration.ts';
 export { type GeneratedSettings, loadGenerated, lostLabelProblems } from './operator/index.ts';
 export type { ListedStore } from './bucket/index.ts';

@@ -1,14 +1,12 @@
 // Applies the web configuration file to the HTTP server: log-in, headers and certificates, also after changes of the
 // file.
+import { Gate, type GatePorts, noSession, sessionCookiesOf, type WebConfig } from '../../access/index.ts';
 import type { LogInControl } from '../../api/index.ts';
 import type { HttpServer, HttpTls, Log, OperatorFiles } from '../../ports/index.ts';
 import type { NodeConfig } from '../config.ts';
 import type { Origins } from '../origins.ts';
-import { Gate, type GatePorts } from './gate.ts';
 import { type AccessHealth, accessHealth, restartReason } from './health.ts';
-import { noSession, sessionCookiesOf } from './session-cookies.ts';
 import { openWebConfig, type WatchedWebConfig } from './watched-config.ts';
-import type { WebConfig } from './web-config.ts';
 
 export interface WebAccessPorts extends GatePorts {
   readonly files: OperatorFiles;

@@ -1,10 +1,10 @@
 // The checks for every HTTP route: access, tenants, requests from pages of other origins, overload, memory of bodies, and metrics.
 // A handler gets only requests that passed them, and its errors become answers. Every request for an `admin` or `rules` route is logged.
+import type { Gate } from '../../access/index.ts';
 import { answeringErrors, ApiError, errorAnswer, refuseRestrictions, toApiError } from '../../api/index.ts';
 import { mib, type Span } from '../../base/index.ts';
 import { defaultTenant, onlyTenant, tenantsText } from '../../model/index.ts';
 import type { Clock, HttpAnswer, HttpHandler, HttpRequest, HttpRoute, Log } from '../../ports/index.ts';
-import type { Gate } from '../access/index.ts';
 import type { AuditLog } from './audit-log.ts';
 import { BodyRoom, type HeldBody } from '../body-room.ts';
 import { formsBytesMax } from '../bounds.ts';

@@ -1,18 +1,25 @@
 // Follows the folder of the Prometheus Operator while the node runs. The last good generated file is kept in the data directory, so that a
 // start without a usable one still scrapes and alerts. It has passwords, so only its owner can read it, and no snapshot has it.
 import { errorMessage, reportIfBug } from '../../base/index.ts';
+import type { Disk, WorkerHandle } from '../../ports/index.ts';
 import { stateFiles, StateFiles } from '../../storage/index.ts';
 import type { Confinement } from '../../targets/index.ts';
+import type { ConfigurationPorts } from '../config-files/configuration.ts';
 import { OnDemandWorker } from '../on-demand-worker.ts';
 import { openWatchedFile } from '../watched-file.ts';
 import type { GeneratedParser } from './generated-file.ts';
 import { GeneratedFolder, type GeneratedSettings } from './generated-folder.ts';
-import type { OperatorServiceOptions } from './service.ts';
+
+export interface WatchedFolderPorts extends ConfigurationPorts {
+  readonly disk: Disk;
+  /** Starts the role `operator`. */
+  spawn(): WorkerHandle;
+}
 
 /** Resolves when `take` has had the first settings, to a function that reads them again. */
 export async function watchFolder(
   confinement: Confinement,
-  { clock, log, disk, files, settingChecks, spawn }: OperatorServiceOptions,
+  { clock, log, disk, files, settingChecks, spawn }: WatchedFolderPorts,
   take: (settings: GeneratedSettings) => Promise<void>,
   signal: AbortSignal,
 ): Promise<() => Promise<void>> {

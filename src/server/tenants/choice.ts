@@ -1,5 +1,6 @@
 // Decides for which tenants a request acts, from the binding of its user, its header and its route (docs/operating/tenants.md). It also
 // keeps restricted users from the routes that would show them other series (docs/operating/sign-on.md).
+import type { Identity } from '../../access/index.ts';
 import { ApiError } from '../../api/index.ts';
 import {
   defaultTenants,
@@ -10,7 +11,6 @@ import {
   type Tenants,
 } from '../../model/index.ts';
 import type { HttpRequest } from '../../ports/index.ts';
-import type { Identity } from '../access/index.ts';
 import type { NodeRoute, RouteTenancy } from '../route.ts';
 
 export const tenantHeader = 'x-scope-orgid';

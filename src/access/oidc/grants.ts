@@ -2,9 +2,9 @@
 // series, so that the admin of one tenant never becomes that of another.
 //
 // An earlier grant may be the narrower one. So no grant decides unless every earlier one is known not to match.
-import { ApiError } from '../../../api/index.ts';
-import { joinSelectors } from '../../../model/index.ts';
-import type { Hashes } from '../../../ports/index.ts';
+import { ApiError } from '../../api/index.ts';
+import { joinSelectors } from '../../model/index.ts';
+import type { Hashes } from '../../ports/index.ts';
 import type { ClaimCondition, Grant } from '../oidc-config.ts';
 import type { Identity } from '../permissions.ts';
 import type { Outcome, UserClaims } from './claims.ts';

@@ -1,5 +1,5 @@
 // Limits requests to a steady rate, with a burst after a pause.
-import type { Clock } from '../../ports/index.ts';
+import type { Clock } from '../ports/index.ts';
 import type { RateLimit } from './web-config.ts';
 
 export class RateLimiter {

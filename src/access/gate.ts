@@ -2,9 +2,9 @@
 // password takes a tenth of a second to check, so the gate remembers earlier results, under a keyed hash of the header
 // and not under the password itself.
 import { LRUCache } from 'lru-cache';
-import { reportIfBug } from '../../base/index.ts';
-import { ApiError, errorAnswer, type ProviderLogIn, toApiError } from '../../api/index.ts';
-import type { HttpAnswer, HttpRequest, Random, Workers } from '../../ports/index.ts';
+import { reportIfBug } from '../base/index.ts';
+import { ApiError, errorAnswer, type ProviderLogIn, toApiError } from '../api/index.ts';
+import type { HttpAnswer, HttpRequest, Random, Workers } from '../ports/index.ts';
 import type { SignOn, SignOnPorts } from './oidc/sign-on.ts';
 import { Passwords } from './passwords.ts';
 import type { Identity, Role } from './permissions.ts';

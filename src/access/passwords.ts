@@ -1,8 +1,11 @@
 // Checks passwords one after another in a worker. The worker runs only while there are passwords to check, because the
 // gate remembers the results.
-import { RpcPeer, TimbalaError } from '../../base/index.ts';
-import type { WorkerHandle, Workers } from '../../ports/index.ts';
-import type { PasswordHandlers } from './passwords-role.ts';
+import { RpcPeer, TimbalaError } from '../base/index.ts';
+import type { WorkerHandle, Workers } from '../ports/index.ts';
+
+export type PasswordHandlers = {
+  isRight: (asked: { readonly password: string; readonly hash: string }) => boolean;
+};
 
 /** Checking this many passwords takes some seconds. */
 const waitingMax = 50;

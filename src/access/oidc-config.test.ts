@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { Ajv } from 'ajv';
 import { parse as parseYaml } from 'yaml';
-import { webSchemaFile, webSchemaText } from '../../../scripts/config-schema/json-schema.ts';
-import { blocksOf, pages } from '../../../test/support/documented-commands.ts';
+import { webSchemaFile, webSchemaText } from '../../scripts/config-schema/json-schema.ts';
+import { blocksOf, pages } from '../../test/support/documented-commands.ts';
 import { hasLogIn, isWebConfig, parseWebConfig } from './web-config.ts';
 
 const parse = (yaml: string) => parseWebConfig(yaml, 'web.yml', (path) => (path === 'empty' ? '\n' : `<${path}>\n`));

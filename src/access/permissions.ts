@@ -1,7 +1,7 @@
 // What a user, a token or a grant may do, and the keys with which the web configuration file says it.
 import * as z from 'zod';
-import type { ConfigFile } from '../../documents/yaml/index.ts';
-import { selectorShape } from '../../limits/index.ts';
+import type { ConfigFile } from '../documents/yaml/index.ts';
+import { selectorShape } from '../limits/index.ts';
 import {
   isTenantName,
   joinSelectors,
@@ -9,7 +9,7 @@ import {
   type Permitted,
   tenantNameExpected,
   type Tenants,
-} from '../../model/index.ts';
+} from '../model/index.ts';
 
 /** `admin` includes the others. `write` adds samples, but can't read any. */
 export type Role = 'read' | 'write' | 'backup' | 'rules' | 'admin';

@@ -1,7 +1,7 @@
 // The section `timbala.oidc` of the web configuration file. It is read without the libraries that oidc/ loads.
 import * as z from 'zod';
-import { anyText, type ConfigFile, optionalText, section } from '../../documents/yaml/index.ts';
-import { clientKeys, type ClientSettings, connectionOf } from '../../targets/index.ts';
+import { anyText, type ConfigFile, optionalText, section } from '../documents/yaml/index.ts';
+import { clientKeys, type ClientSettings, connectionOf } from '../targets/index.ts';
 import { checkRestriction, permissionKeys, type Permissions } from './permissions.ts';
 
 const grantsCountMax = 1000;

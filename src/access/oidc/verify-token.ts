@@ -1,8 +1,8 @@
 // Verifies a JWT of the provider. An error names the check that has failed, and never quotes the token.
 import { decodeJwt, decodeProtectedHeader, errors, type JWTPayload, jwtVerify, type JWTVerifyOptions } from 'jose';
-import { ApiError } from '../../../api/index.ts';
-import { errorMessage, kib, secondMs } from '../../../base/index.ts';
-import type { Clock } from '../../../ports/index.ts';
+import { ApiError } from '../../api/index.ts';
+import { errorMessage, kib, secondMs } from '../../base/index.ts';
+import type { Clock } from '../../ports/index.ts';
 import type { Recipients } from '../oidc-config.ts';
 import type { Provider, ProviderFacts } from './provider.ts';
 

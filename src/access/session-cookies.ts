@@ -1,7 +1,7 @@
 // The cookie of a browser's session, after a login with a password or at the provider. Several installations may share a host, below
 // different paths or on different ports, and browsers ignore the port. So the cookie has the path of the login page, and a name that
 // depends on the site. A node accepts any name, because one installation may have several addresses.
-import type { Hashes, HttpRequest } from '../../ports/index.ts';
+import type { Hashes, HttpRequest } from '../ports/index.ts';
 import { type Cookie, cookie, cookiesOf } from './cookies.ts';
 
 /** Up to release 0.7.0, this was the whole name, and the path was `/`. */

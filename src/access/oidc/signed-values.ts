@@ -1,5 +1,5 @@
 // Values that a browser keeps for the nodes, in a cookie. It can read them, but neither change them nor keep them beyond their time.
-import type { Clock } from '../../../ports/index.ts';
+import type { Clock } from '../../ports/index.ts';
 import type { Signer } from '../cookies.ts';
 
 export class SignedValues<Value> {

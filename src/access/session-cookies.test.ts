@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NodeHashes } from '../../node/index.ts';
-import type { HttpRequest } from '../../ports/index.ts';
+import { NodeHashes } from '../node/index.ts';
+import type { HttpRequest } from '../ports/index.ts';
 import { noSession, replaceSession, sessionCookiesOf } from './session-cookies.ts';
 
 const requestWith = (headers: Record<string, string>) => ({ header: (name: string) => headers[name] }) as HttpRequest;

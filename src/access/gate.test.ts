@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hashSync } from 'bcryptjs';
-import { SimClock } from '../../../sim/clock.ts';
-import { TestLog } from '../../../test/fixtures/server/node.ts';
-import { NodeHashes, NodeHttpClient, SystemRandom } from '../../node/index.ts';
-import type { HttpRequest } from '../../ports/index.ts';
-import { InlineWorkers } from '../inline-workers.ts';
-import type { ThreadPorts } from '../role.ts';
+import { SimClock } from '../../sim/clock.ts';
+import { TestLog } from '../../test/fixtures/server/node.ts';
+import { NodeHashes, NodeHttpClient, SystemRandom } from '../node/index.ts';
+import type { HttpRequest } from '../ports/index.ts';
+import { InlineWorkers } from '../server/inline-workers.ts';
+import type { ThreadPorts } from '../server/role.ts';
 import { Gate } from './gate.ts';
 import { parseWebConfig, type WebConfig } from './web-config.ts';
 

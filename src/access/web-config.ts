@@ -4,10 +4,10 @@
 // An empty value never widens access. Templates leave one if a variable is not set. It counts as missing only if that
 // lets nobody more in, and is a mistake otherwise. No error advises to remove a line, because that line may be a restriction.
 import * as z from 'zod';
-import { hourMs, minuteMs, secondMs } from '../../base/index.ts';
-import type { Permitted, Tenants } from '../../model/index.ts';
-import type { HttpTls } from '../../ports/index.ts';
-import { ConfigFile, numberOf } from '../../documents/yaml/index.ts';
+import { hourMs, minuteMs, secondMs } from '../base/index.ts';
+import type { Permitted, Tenants } from '../model/index.ts';
+import type { HttpTls } from '../ports/index.ts';
+import { ConfigFile, numberOf } from '../documents/yaml/index.ts';
 import { oidcSection, type OidcSettings, oidcSettingsOf } from './oidc-config.ts';
 import { checkRestriction, type Identity, permissionKeys, type Role, seriesExpected } from './permissions.ts';
 

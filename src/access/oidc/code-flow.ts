@@ -1,7 +1,7 @@
 // The requests of the authorization code flow with PKCE. This file is loaded at the first login of a browser.
 import * as client from 'openid-client';
-import { ApiError } from '../../../api/index.ts';
-import { errorMessage, errorText, reportIfBug } from '../../../base/index.ts';
+import { ApiError } from '../../api/index.ts';
+import { errorMessage, errorText, reportIfBug } from '../../base/index.ts';
 import { isSafeUrl, type LoginClient } from '../oidc-config.ts';
 import type { ClaimSet } from './claims.ts';
 import { type Provider, providerBytesMax, type ProviderPorts, providerWaitMs } from './provider.ts';

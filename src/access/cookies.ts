@@ -1,5 +1,5 @@
 // Cookies, and the signatures that let any node with the same keys trust them. Nodes store nothing about a browser.
-import type { Hashes, HttpRequest } from '../../ports/index.ts';
+import type { Hashes, HttpRequest } from '../ports/index.ts';
 
 export interface CookieScope {
   /** Browsers use HTTPS to reach the node. */

@@ -1,8 +1,8 @@
 // The discovery document and the keys of the OpenID Connect provider. The last good ones stay in use for as long as it is away, so an
 // outage stops only those with a new key. Nothing but a token with an unknown key, or a login, waits for a fetch.
 import { createLocalJWKSet, type JSONWebKeySet } from 'jose';
-import { errorText, mib, minuteMs, reportIfBug, secondMs, utf8Text } from '../../../base/index.ts';
-import type { Clock, HttpClient, HttpClientAnswer, Log, StreamingClient, Timer } from '../../../ports/index.ts';
+import { errorText, mib, minuteMs, reportIfBug, secondMs, utf8Text } from '../../base/index.ts';
+import type { Clock, HttpClient, HttpClientAnswer, Log, StreamingClient, Timer } from '../../ports/index.ts';
 import { isSafeUrl, type OidcSettings } from '../oidc-config.ts';
 
 const refreshMs = 5 * minuteMs;

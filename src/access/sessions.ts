@@ -1,7 +1,7 @@
 // Sessions of browsers that have logged in with a password. The cookie holds the user's name, an expiry time, and a signature over both
 // and the hash of the password. So a session survives a restart, is valid on every node with the same keys, and ends with a new password.
-import { dayMs } from '../../base/index.ts';
-import type { Clock, Hashes } from '../../ports/index.ts';
+import { dayMs } from '../base/index.ts';
+import type { Clock, Hashes } from '../ports/index.ts';
 import { Signer, type SigningKeys } from './cookies.ts';
 import type { BrowserSession } from './session-cookies.ts';
 

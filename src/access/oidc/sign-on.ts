@@ -2,9 +2,9 @@
 // come from the current file: a cookie says only which grants its user matches, and ends if their claims change. A cached token ends
 // with the file that judged it.
 import { LRUCache } from 'lru-cache';
-import { ApiError, type ProviderLogIn, toApiError } from '../../../api/index.ts';
-import { hourMs, minuteMs, present, secondMs } from '../../../base/index.ts';
-import type { Hashes, HttpRequest } from '../../../ports/index.ts';
+import { ApiError, type ProviderLogIn, toApiError } from '../../api/index.ts';
+import { hourMs, minuteMs, present, secondMs } from '../../base/index.ts';
+import type { Hashes, HttpRequest } from '../../ports/index.ts';
 import { cookie, cookiesOf, Signer, type SigningKeys } from '../cookies.ts';
 import type { OidcSettings } from '../oidc-config.ts';
 import type { Identity } from '../permissions.ts';
