@@ -106,8 +106,7 @@ export const gateFiles = [
   'test/cluster/upgrade.long.test.ts',
   'test/e2e/last-release.long.test.ts',
   'test/e2e/rollups.long.test.ts',
-  'test/engine/way-back.long.test.ts',
-  'test/integrity/last-release.long.test.ts',
+  'test/integrity/old-histograms.long.test.ts',
 
   // Nobody reads or changes more than their role and tenant allow, also through a real browser.
   'src/server/access/access.long.test.ts',

@@ -1,13 +1,11 @@
-// The commands of backups on a real cluster whose members die, are away, or run release 0.2.0.
+// The commands of backups on a real cluster whose members die or are away.
 import assert from 'node:assert/strict';
 import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { hourMs } from '../../src/base/index.ts';
 import { until } from '../fixtures/server/node.ts';
-import { release } from '../support/last-release.ts';
-import { LocalCluster, LocalNode } from '../support/local-cluster.ts';
-import { freePorts } from '../support/ports.ts';
+import { LocalCluster, type LocalNode } from '../support/local-cluster.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { dayName, daysAgoMs, post, readHour, repaired, timbala, urlOf, writeHour } from './support.ts';
 
@@ -88,29 +86,4 @@ test('a restore goes on when a member that was killed during it is back', async 
   await running;
   assert.deepEqual(await readHours(), expected);
   await timbala(['compare', place, urlOf(cluster)]);
-});
-
-test('beside a member of release 0.2.0, backup and restore ask for an upgrade', async (t) => {
-  const ports = await freePorts(2);
-  const peers = ports.map((port) => `127.0.0.1:${port}`);
-  const nodes = await Promise.all(
-    ports.map((gossipPort, index) => {
-      const [label, checkout] = [`mixed-${index}`, index === 1 ? release('0.2.0') : undefined];
-      return LocalNode.prepare({ label, directory: join(root, label), gossipPort, peers, checkout });
-    }),
-  );
-  t.after(() => Promise.all(nodes.map((node) => node.kill())));
-  await cluster.kill();
-  await start(...nodes);
-  for (const { url } of nodes) {
-    for (const words of [
-      ['backup', `--to=${join(root, 'mixed')}`],
-      ['restore', `--from=${place}`],
-    ]) {
-      assert.match(
-        await timbala([...words, `--http-addr=${url}`], 1),
-        url === nodes[0]?.url ? /BACKUP_OLDER_MEMBER/ : /name a node of release 0.3.0/,
-      );
-    }
-  }
 });

@@ -6,7 +6,6 @@ import { type TestContext, test } from 'node:test';
 import type { ScheduleStatus } from '../../src/backup/index.ts';
 import { dayMs, minuteMs } from '../../src/base/index.ts';
 import { until } from '../fixtures/server/node.ts';
-import { release } from '../support/last-release.ts';
 import { LocalNode, type LocalNodeOptions } from '../support/local-cluster.ts';
 import { freePorts } from '../support/ports.ts';
 import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/processes.ts';
@@ -21,21 +20,21 @@ class Site {
   readonly #running: { kill(): Promise<unknown> }[] = [];
 
   /** The stopped node `single` has samples, and has made a backup. */
-  static async open(t: TestContext, checkout?: string): Promise<Site> {
+  static async open(t: TestContext): Promise<Site> {
     const site = new Site();
     t.after(async () => {
       await Promise.all(site.#running.map((each) => each.kill()));
       removeDirectory(site.root);
     });
-    const single = await site.startSingle('single', checkout);
+    const single = await site.startSingle('single');
     await writeHour(single.url, hourStartMs);
     await site.backUp(single);
     await single.stop();
     return site;
   }
 
-  async startSingle(name: string, checkout?: string): Promise<ServerProcess> {
-    const node = await ServerProcess.start(await timbalaLaunch({ directory: join(this.root, name) }, checkout));
+  async startSingle(name: string): Promise<ServerProcess> {
+    const node = await ServerProcess.start(await timbalaLaunch({ directory: join(this.root, name) }));
     this.#running.push(node);
     return node;
   }
@@ -70,12 +69,11 @@ class Site {
   }
 }
 
-test('a node of 0.4.0 founds a cluster with a member of 0.4.0, and every member continues its backups', async (t) => {
-  const checkout = release('0.4.0');
-  const site = await Site.open(t, checkout);
-  const { single, added, old } = await site.startMembers({ single: {}, added: {}, old: { checkout } });
-  for (const member of [added, old, single]) await site.backUp(member);
-  const { url } = await site.startSingle('restored', checkout);
+test('a node founds a cluster, and every member continues its backups', async (t) => {
+  const site = await Site.open(t);
+  const { single, added } = await site.startMembers({ single: {}, added: {} });
+  for (const member of [added, single]) await site.backUp(member);
+  const { url } = await site.startSingle('restored');
   await timbala(['restore', `--from=${site.place}`, `--http-addr=${url}`]);
   assert.deepEqual(await readHour(url, hourStartMs), await readHour(single.url, hourStartMs));
 });

@@ -1,6 +1,6 @@
-// One real node whose bucket is a directory: the page of the manual, kills during moves, and release 0.2.0.
+// One real node whose bucket is a directory: the page of the manual, and kills during moves.
 import assert from 'node:assert/strict';
-import { existsSync, globSync, readFileSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,7 +13,6 @@ import { post, timbala } from '../backups/support.ts';
 import { Scratch } from '../rules/support.ts';
 import { bucketStatusOf } from '../support/bucket-gate.ts';
 import { pages } from '../support/documented-commands.ts';
-import { release } from '../support/last-release.ts';
 import { ServerProcess } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { timbalaLaunch } from '../support/servers.ts';
@@ -42,15 +41,15 @@ test('the section of the manual is read, and a wrong age is refused with its lin
     assert.throws(() => parse(text.replace('64d', after)), /line 6.*at least 1d/);
 });
 
-test('a node that is killed while parts move keeps its answers, and release 0.2.0 opens it only when they are back', async (t) => {
+test('a node that is killed while parts move keeps its answers, and needs no bucket once they are back', async (t) => {
   const directory = join(scratch.directory, 'node');
   const configure = (after: string): string =>
     scratch.write('timbala.yml', { timbala: { bucket: { url: 'objects', after } } });
   let server: ServerProcess | undefined;
   t.after(() => server?.kill());
-  const restart = async (extraArguments: string[], checkout?: string): Promise<ServerProcess> => {
+  const restart = async (extraArguments: string[]): Promise<ServerProcess> => {
     await server?.kill();
-    return (server = await ServerProcess.start(await timbalaLaunch({ directory, extraArguments }, checkout)));
+    return (server = await ServerProcess.start(await timbalaLaunch({ directory, extraArguments })));
   };
   const ask = async ({ url }: ServerProcess) => {
     const query = { query: `changes(${longRangeMetric}[2y])`, time: '' + Math.floor(load.endMs / 1000) };
@@ -72,11 +71,6 @@ test('a node that is killed while parts move keeps its answers, and release 0.2.
   assert.match(await (await fetch(`${node.url}/metrics`)).text(), /^timbala_bucket_parts 1[01]$/m);
   assert.match(await timbala(['bucket', 'list', `--http-addr=${node.url}`]), /^ID .*\n[\da-f]{32} .* this node .*\n$/);
 
-  await node.kill();
-  const older = await ServerProcess.spawn(await timbalaLaunch({ directory }, release('0.2.0')));
-  await until(() => older.exited, 'it has ended').finally(() => older.kill());
-  assert.match(readFileSync(join(directory, 'log'), 'utf8'), /PART_VERSION/);
-
   node = await restart([]);
   const { data } = await new PrometheusApi(node.url).get<{ problems: { remedy: string }[] }>('status/node', {});
   assert.match(JSON.stringify(data?.problems), /Put the section timbala\.bucket back/);
@@ -85,7 +79,7 @@ test('a node that is killed while parts move keeps its answers, and release 0.2.
   configure('never');
   const isLocal = (meta: string): boolean => existsSync(join(directory, meta, '../pages'));
   await until(() => globSync('data/parts/*/meta.json', { cwd: directory }).every(isLocal), 'all parts are back');
-  assert.deepEqual(await ask(await restart([], release('0.2.0'))), expected);
+  assert.deepEqual(await ask(await restart([])), expected);
 });
 
 test('what waits for the bucket is shown at once, also if a flush keeps the compactor from hearing of it', async (t) => {

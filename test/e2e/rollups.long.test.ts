@@ -1,75 +1,56 @@
-// Real processes of two releases on one directory: old parts get rollups without being asked, and the upgrade can be taken back.
+// A real process on the directories of the releases without rollups: it gives their answers, and adds rollups without being asked.
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { longRangeBodies, longRangeMetric } from '../../bench/load/long-range.ts';
-import { dayMs, hourMs, secondMs } from '../../src/base/index.ts';
-import { postWrite, until } from '../fixtures/server/node.ts';
 import { blockKind } from '../../src/storage/index/block-file.ts';
-import { release } from '../support/last-release.ts';
-import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/processes.ts';
-import { PrometheusApi } from '../support/prometheus-api.ts';
-import { timbalaLaunch } from '../support/servers.ts';
+import { until } from '../fixtures/server/node.ts';
+import { Scratch } from '../rules/support.ts';
+import type { ServerProcess } from '../support/processes.ts';
+import { startTimbala } from '../support/servers.ts';
 
-const borderMs = (Math.floor(Date.now() / (32 * dayMs)) - 2) * 32 * dayMs;
-const load = {
-  seed: 1,
-  seriesCount: 10,
-  startMs: borderMs - 3 * dayMs,
-  endMs: borderMs + 3 * dayMs,
-  intervalMs: 15 * secondMs,
-};
+const scratch = new Scratch();
 
 interface Explained {
   readonly result: unknown;
-  readonly explain: {
-    readonly parts: readonly { readonly samplesRead: number; readonly samplesFromRollups?: number }[];
-  };
+  readonly explain: { readonly parts: readonly { samplesRead: number; samplesFromRollups?: number }[] };
 }
 
-async function ask({ url }: ServerProcess): Promise<{ readonly result: unknown; readonly sparedShare: number }> {
-  const range = { start: `${load.startMs / 1000}`, end: `${load.endMs / 1000}`, step: `${(6 * hourMs) / 1000}` };
-  const form = { query: `rate(${longRangeMetric}[6h15s])`, ...range, explain: 'true' };
-  const { data, warnings } = await new PrometheusApi(url).call<Explained>('query_range', form);
-  assert.deepEqual(warnings ?? [], []);
-  const { samplesRead, samplesFromRollups = 0 } = data?.explain.parts[0] ?? assert.fail('no explanation');
-  return { result: data?.result, sparedShare: samplesFromRollups / (samplesRead + samplesFromRollups) };
+/** Demands the recorded answers, and returns the share of their samples that came from rollups. */
+async function sparedShare({ url }: ServerProcess, recorded: object): Promise<number> {
+  let [read, spared] = [0, 0];
+  for (const [question, result] of Object.entries(recorded)) {
+    const response = await fetch(`${url}/api/v1/${question}&explain=true`);
+    const { data, warnings = [] } = (await response.json()) as { data: Explained; warnings?: string[] };
+    assert.deepEqual([data.result, warnings], [result, []]);
+    read += data.explain.parts[0]?.samplesRead ?? 0;
+    spared += data.explain.parts[0]?.samplesFromRollups ?? 0;
+  }
+  return spared / (read + spared);
 }
 
-test('parts of release 0.2.0 get rollups, it still opens them, and damaged rollups change no answer', async (t) => {
-  const directory = temporaryDirectory('rollups');
-  let server: ServerProcess | undefined;
-  const restart = async (checkout?: string): Promise<ServerProcess> => {
-    await server?.stop();
-    return (server = await ServerProcess.start(await timbalaLaunch({ directory }, checkout)));
-  };
-  t.after(async () => {
-    await server?.stop();
-    removeDirectory(directory);
+for (const version of ['0.1.0', '0.2.0']) {
+  test(`parts of release ${version} get rollups, and damaged rollups change no answer`, async (t) => {
+    const golden = join(import.meta.dirname, '../golden/releases', version, 'without-rollups');
+    const recorded = JSON.parse(readFileSync(`${golden}.json`, 'utf8')) as object;
+    const directory = join(scratch.directory, version);
+    cpSync(golden, join(directory, 'data'), { recursive: true });
+    let server = await startTimbala({ directory });
+    t.after(() => server.kill());
+    await until(async () => (await sparedShare(server, recorded)) > 0.98, 'both parts have rollups');
+
+    await server.stop();
+    const parts = join(directory, 'data', 'parts');
+    const hasRollups = (name: string): boolean =>
+      /"rollupBytes": [1-9]/.test(readFileSync(join(parts, name, 'meta.json'), 'utf8'));
+    const index = join(parts, readdirSync(parts).find(hasRollups) ?? '', 'index');
+    const bytes = readFileSync(index);
+    let at = 16;
+    while (bytes.readUInt8(at) !== blockKind.rollups) at += 16 + 16 * Math.ceil(bytes.readUInt32LE(at + 4) / 16);
+    bytes.writeUInt8(bytes.readUInt8(at + 100) ^ 1, at + 100);
+    writeFileSync(index, bytes);
+    server = await startTimbala({ directory });
+    const share = await sparedShare(server, recorded);
+    assert.ok(share > 0.4 && share < 0.6, `${share}`);
   });
-  const old = await restart(release('0.2.0'));
-  for (const body of longRangeBodies(load)) assert.ok((await postWrite(old.url, body.slice())).ok);
-  for (const action of ['flush', 'compact'])
-    assert.ok((await fetch(`${old.url}/internal/${action}`, { method: 'POST' })).ok);
-  const expected = await ask(old);
-
-  const upgraded = await restart();
-  await until(async () => (await ask(upgraded)).sparedShare > 0.98, 'both parts have rollups');
-  assert.deepEqual((await ask(upgraded)).result, expected.result);
-  assert.deepEqual(await ask(await restart(release('0.2.0'))), expected);
-
-  await server?.stop();
-  const parts = join(directory, 'data', 'parts');
-  const hasRollups = (name: string): boolean =>
-    /"rollupBytes": [1-9]/.test(readFileSync(join(parts, name, 'meta.json'), 'utf8'));
-  const index = join(parts, readdirSync(parts).find(hasRollups) ?? '', 'index');
-  const bytes = readFileSync(index);
-  let at = 16;
-  while (bytes.readUInt8(at) !== blockKind.rollups) at += 16 + 16 * Math.ceil(bytes.readUInt32LE(at + 4) / 16);
-  bytes.writeUInt8(bytes.readUInt8(at + 100) ^ 1, at + 100);
-  writeFileSync(index, bytes);
-  const { result, sparedShare } = await ask(await restart());
-  assert.deepEqual(result, expected.result);
-  assert.ok(sparedShare > 0.4 && sparedShare < 0.6, `${sparedShare}`);
-});
+}

@@ -1,7 +1,18 @@
-// Copies folders between the real disk and a simulated one.
+// Finds the golden data of releases, and copies folders between the real disk and a simulated one.
+import assert from 'node:assert/strict';
 import { globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { join, sep } from 'node:path';
+import { dirname, join, sep } from 'node:path';
 import { SimDisk } from '../../../sim/disk.ts';
+
+/** The releases whose folder has an entry of this name. */
+export function releasesWith(name: string): { version: string; folder: string }[] {
+  const versions = globSync(`*/${name}`, { cwd: import.meta.dirname }).map(dirname);
+  assert.ok(versions.length > 0, name);
+  return versions.sort().map((version) => ({ version, folder: join(import.meta.dirname, version) }));
+}
+
+export const recorded = (folder: string, name: string): Record<string, unknown> =>
+  JSON.parse(readFileSync(join(folder, `${name}.json`), 'utf8')) as Record<string, unknown>;
 
 export function loadDisk(folder: string): SimDisk {
   const disk = new SimDisk();

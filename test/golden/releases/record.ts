@@ -2,6 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { present } from '../../../src/base/index.ts';
+import { recordBucketStore } from './bucket.ts';
 import { answersOf, writeDirectory } from './directory.ts';
 import { loadDisk, saveDisk } from './disk-files.ts';
 import { runMember, stateOf } from './member.ts';
@@ -15,6 +16,7 @@ const saveJson = (name: string, value: unknown): void =>
 
 saveDisk(await writeDirectory(), join(folder, 'node'));
 saveJson('node.json', await answersOf(loadDisk(join(folder, 'node'))));
+await recordBucketStore(join(folder, 'bucket'));
 saveDisk(await runMember(), join(folder, 'member'), 'cluster');
 saveJson('member.json', stateOf(loadDisk(join(folder, 'member'))));
 const written = Object.entries(examples).map(([name, { write }]) => [name, Buffer.from(write()).toString('hex')]);
