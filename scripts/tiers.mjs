@@ -41,7 +41,7 @@ export const quickStages = [['test']];
 
 const besideLongTests = ['trial install', 'site'];
 
-export const fullStages = [['earlier-releases'], ['test:long', ...besideLongTests]];
+export const fullStages = [['test:long', ...besideLongTests]];
 
 /** The long tests of three parts of `.ci/run full`, by their folder in `src/`, `sim/` or `test/`. */
 const foldersByPart = {
@@ -71,8 +71,8 @@ export const partOf = (file) => partNames.find((part) => foldersByPart[part]?.in
 
 export function partStages(part) {
   const longTests = `test:long --part=${part}`;
-  if (part !== lastPart) return [['earlier-releases'], [longTests]];
-  return [...quickStages, ['earlier-releases'], [longTests, ...besideLongTests]];
+  if (part !== lastPart) return [[longTests]];
+  return [...quickStages, [longTests, ...besideLongTests]];
 }
 
 export const nightlyStages = (seed) => [
@@ -88,9 +88,8 @@ export const nightlyStages = (seed) => [
     `sim seeds ${seed} 50`,
     `sim calm ${seed} 50`,
     `sim retention ${seed} 50`,
-    `trial cluster earlier-version ${seed}`,
+    `trial cluster floor ${seed}`,
     `trial life ${seed} 10`,
-    `trial cluster oldest-version ${seed}`,
     `sim rules ${seed} 200`,
     `sim scrape ${seed} 300`,
     `trial cluster growth ${seed}`,

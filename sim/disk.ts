@@ -113,7 +113,6 @@ export class SimDisk implements Disk {
   #root = new DirectoryNode();
   #crashed = false;
   #locked = new Set<string>();
-  readonly #marked = new Set<string>();
 
   get crashed(): boolean {
     return this.#crashed;
@@ -271,14 +270,7 @@ export class SimDisk implements Disk {
     this.#refuseAfterCrash();
     if (this.#locked.has(path)) throw new TimbalaError('DIRECTORY_LOCKED', `${path} is held by this simulation`);
     this.#locked.add(path);
-    const marked = this.#marked;
-    return {
-      get isMarked() {
-        return marked.has(path);
-      },
-      mark: () => void marked.add(path),
-      release: () => this.#locked.delete(path),
-    };
+    return { release: () => this.#locked.delete(path) };
   }
 
   freeBytes(): number {

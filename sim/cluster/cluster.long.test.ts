@@ -29,7 +29,6 @@ const events = [
   'leaves in parallel',
   'leave taken back',
   'retention changed during growth',
-  'older member',
   'readsAgreedChecked',
   'readsVouched',
   'readsEarly',

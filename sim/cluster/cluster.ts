@@ -6,7 +6,6 @@ import {
   type ClusterNode,
   type ClusterRead,
   ClusterState,
-  type Formats,
   type NodeName,
   planEverything,
   replicasCount,
@@ -20,7 +19,6 @@ import {
   decodeSamples,
   digestOf,
   encodeSamples,
-  isHistogram,
   partitionsCount,
   type Sample,
   seriesCount,
@@ -59,9 +57,6 @@ interface SimRead {
  * a deleted value came back, reads would return it.
  */
 const valuesMin = 1_000_000;
-/** The formats that the first release reads, and those of a later one without histograms. */
-const oldFormats: Formats = new Map([['samples', 1]]);
-const floatFormats: Formats = new Map([...oldFormats, ['deletes', 1]]);
 
 /** Five minutes before the end of a window, so that nodes soon compare the window that is open at the start. */
 const startMs = Math.floor(1_764_000_000_000 / windowMs) * windowMs + windowMs - 5 * minuteMs;
@@ -79,8 +74,6 @@ export class SimCluster {
   replaysFirst: boolean | undefined;
   /** Applies to processes that start after a change. */
   auditPeriodMs = dayMs;
-  /** Until this time, members tell only the formats of the first release. So deletes also hide samples written later. */
-  upgradedMs = 0;
   /** Stores that are lost: the machine was wiped or removed, or its directory has a new store id. */
   readonly lostStores: string[] = [];
   writesCount = 0;
@@ -91,8 +84,6 @@ export class SimCluster {
   readonly plant: Plant;
   readonly size: DataSize;
   readonly bucket: ModelBucket | undefined;
-  /** Stores whose nodes have acknowledged a histogram. */
-  readonly #storingHistograms = new Set<string>();
   #forcedLeavesCount = 0;
   readonly #seed: number;
   readonly #hasWrongClock: boolean;
@@ -110,7 +101,6 @@ export class SimCluster {
     this.plant = plant;
     this.size = plant.size ?? { partitionsCount, seriesCount };
     this.bucket = plant.hasBucket ? new Map() : undefined;
-    if (plant.hasOldMember) this.upgradedMs = Number.POSITIVE_INFINITY;
     this.world = new SimWorld(seed, startMs);
     this.random = this.world.random;
     this.network = plant.network?.(this.world) ?? new ClusterNetwork(this.world, plant.keepsDictionaries);
@@ -159,10 +149,6 @@ export class SimCluster {
       nowMs: () => this.nowMs + machine.skewMs,
       replaysFirst: this.replaysFirst ?? this.random.below(2) === 0,
       onClusterState: (clusterState) => this.#onClusterState(clusterState),
-      toldFormats: (other) => {
-        if (this.world.nowMs < this.upgradedMs) return oldFormats;
-        return this.machines.get(other)?.disk.isOfOlderRelease ? floatFormats : undefined;
-      },
     });
     this.processes.push(machine.process);
     const { store } = machine.process;
@@ -360,19 +346,12 @@ export class SimCluster {
     const attempt = this.checker.sent(samples, this.world.nowMs);
     process.attempts.add(attempt);
     try {
-      const { takesCompanions, state } = node;
+      const { state } = node;
       const { version } = state.clusterState.selectorRetention;
-      if (!takesCompanions && this.#storingHistograms.has(state.store.id)) {
-        this.checker.fail('skipped', this.world.nowMs, `${state.name} no longer takes histograms`);
-      }
-      const decoded = await process.store.decode(encodeSamples(samples), {
-        fromMs: state.takenFromMs,
-        takesCompanions,
-      });
+      const decoded = await process.store.decode(encodeSamples(samples), { fromMs: state.takenFromMs });
       await node.write(decoded);
       // A process that has ended does not answer its clients.
       if (!process.endpoint.isAlive) return;
-      if (decoded.samples.some(isHistogram)) this.#storingHistograms.add(state.store.id);
       this.world.trace(`acked ${decoded.samples.length}`);
       attempt.endMs = this.world.nowMs;
       this.horizons.acked(decoded.samples, version);

@@ -96,6 +96,3 @@ export function decodeSamples(bytes: Uint8Array, seriesOf = (name: number): numb
     value: reader.uvarint(),
   }));
 }
-
-/** Samples of the last two in every 24 series count as histograms, which older releases do not read. */
-export const isHistogram = ({ series }: Sample): boolean => series % seriesCount >= seriesCount - 2;

@@ -220,13 +220,6 @@ test('a full disk is reported, and the filling continues when there is room', as
   assert.equal(pieceSamplesCount(fill.node()), 40);
 });
 
-test('beside a member of an earlier release, repair sends everything', async () => {
-  const fill = await stageOfFill(7, { hasOldMember: true });
-  fill.wipe();
-  assert.deepEqual(await fill.end(), []);
-  assert.deepEqual([pieceSamplesCount(fill.node()), repairedCount(fill.node())], [0, 40]);
-});
-
 test('a replacement reports its filling from the moment that it is active, until pieces or repair have brought all', async () => {
   for (const damagesPieces of [false, true]) {
     const fill = await stageOfFill(1, undefined);

@@ -69,7 +69,6 @@ export class FramedNetwork implements ClusterLinks {
       node: name,
       store: store.id,
       stateHash: '0'.repeat(32),
-      formats: new Map(),
     };
     const start = async (): Promise<PeerConnections> => {
       const peers = await PeerConnections.start(

@@ -53,8 +53,6 @@ export class ModelDisk {
   /** What a DocumentSet has saved. */
   documents: Uint8Array | undefined;
   isFull = false;
-  /** Its machine runs a release that refuses histograms from other nodes. */
-  isOfOlderRelease = false;
   /** Expired samples stay after their rest, as they do in a part that also has newer ones. */
   keepsExpired = false;
   /** Start of the oldest window for which the limit in bytes has room. */

@@ -181,21 +181,6 @@ export const grownAfterRest: Case = async (seed, plant) => {
   return stage.end();
 };
 
-/** A cluster has histograms, and gets more while a member runs a release without them. */
-export const histogramsBesideOlderMember: Case = async (seed, plant) => {
-  const stage = await Stage.set(seed, plant, 3);
-  const { cluster } = stage;
-  const [a, older] = [stage.owner(0), cluster.machines.get(stage.owner(1))];
-  for (const isOlder of [false, true, false]) {
-    if (older) older.disk.isOfOlderRelease = isOlder;
-    await stage.pass(2 * secondMs);
-    stage.write(a, cluster.newSample(seriesCount - 1));
-    await stage.pass(2 * secondMs);
-  }
-  await stage.readAtRest();
-  return stage.end();
-};
-
 /** Two nodes list each other. A third lists one of them, and may found the cluster: neither of the two lists it. */
 export const foundedByUnlisted: Case = async (seed, plant) => {
   const cluster = new SimCluster(seed, plant);
@@ -234,7 +219,6 @@ export const operatorCases: Readonly<Record<string, Case>> = {
   leftAndReturned,
   grownWhileResting,
   grownAfterRest,
-  histogramsBesideOlderMember,
   foundedByUnlisted,
   clonedWhileRunning,
 };

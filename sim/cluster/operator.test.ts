@@ -65,20 +65,6 @@ test('a clone that reaches neither its original nor a member waits, and stays ou
   assert.deepEqual(stage.end(), []);
 });
 
-test('the status names a member that holds a format back, or lacks one that is in use', async () => {
-  const stage = await Stage.set(1, undefined, 3);
-  const { disk } = stage.cluster.machines.get('n1') ?? assert.fail();
-  const notes = (): string => stage.node('n0').status().underWay.join();
-  disk.isOfOlderRelease = true;
-  assert.match(notes(), /n1 runs an earlier version, so the cluster skips histograms/);
-  disk.isOfOlderRelease = false;
-  stage.write('n0', stage.cluster.newSample(seriesCount - 1));
-  await stage.pass(5 * secondMs);
-  disk.isOfOlderRelease = true;
-  assert.match(notes(), /n1 runs an earlier version, which can't store or read the cluster's histograms/);
-  assert.deepEqual(stage.end(), []);
-});
-
 test('a cluster of copies keeps its id, also if the first copy is that of a node that has left', async () => {
   const stage = await Stage.set(1, undefined, 4);
   const { cluster } = stage;

@@ -39,16 +39,14 @@ export class Operator {
       () => this.#leaveTogether(),
       () => this.#takeLeavesBack(),
       () => this.#shortenAndGrow(node),
-      () => this.#setBack(node),
     ];
     this.#cluster.some(actions)?.();
   }
 
-  /** Switches the copies off, and upgrades all members. */
+  /** Switches the copies off. */
   leave(): void {
     this.#isGone = true;
     this.#outsiders.stopAll();
-    for (const { disk } of this.#cluster.machines.values()) disk.isOfOlderRelease = false;
   }
 
   #later(delayMsMax: number, act: () => void): void {
@@ -127,14 +125,5 @@ export class Operator {
     this.#later(9 * secondMs, () => {
       for (const each of cluster.actives) void each.setRetention(12 * hourMs).catch(() => {});
     });
-  }
-
-  /** A member runs a release without histograms for a while. */
-  #setBack({ state }: ClusterNode): void {
-    const disk = this.#cluster.machines.get(state.name)?.disk;
-    if (!disk) return;
-    this.#site.count('older member');
-    disk.isOfOlderRelease = true;
-    this.#later(10 * secondMs, () => (disk.isOfOlderRelease = false));
   }
 }

@@ -40,8 +40,6 @@ export interface Plant {
   readonly network?: (world: SimWorld) => ClusterLinks;
   /** Wraps the connections of each node. */
   readonly links?: (links: PeerLinks, process: Process) => PeerLinks;
-  /** Members always tell only the formats of the first release. */
-  readonly hasOldMember?: boolean;
   /** Stores move their samples to a bucket, and those that replace them take these over. */
   readonly hasBucket?: boolean;
   /** A member publishes its rule files at every start, as a single node does. */
@@ -115,7 +113,7 @@ export interface Surroundings {
 export interface Launch
   extends
     Pick<ClusterNodeOptions, 'name' | 'address' | 'peers' | 'retention' | 'timing'>,
-    Pick<ClusterPorts, 'onClusterState' | 'toldFormats'> {
+    Pick<ClusterPorts, 'onClusterState'> {
   readonly disk: ModelDisk;
   readonly seed: number;
   /** The wall clock of its machine. */
@@ -138,16 +136,7 @@ export class Process {
   readonly #world: SimWorld;
 
   constructor({ world, network, plant, size, bucket }: Surroundings, launch: Launch) {
-    const {
-      name,
-      address,
-      peers,
-      retention,
-      disk,
-      nowMs,
-      onClusterState = () => {},
-      toldFormats = () => undefined,
-    } = launch;
+    const { name, address, peers, retention, disk, nowMs, onClusterState = () => {} } = launch;
     this.#world = world;
     const store = new ModelStore(disk, world, () => this.endpoint.isAlive, plant.store, bucket && { bucket, nowMs });
     this.store = store;
@@ -183,7 +172,6 @@ export class Process {
       random: new SimRandom(launch.seed),
       log: silentLog,
       onClusterState,
-      toldFormats,
     };
     const wantedRetention = (): WantedRetention => {
       const { version = 0, text = '' } = this.documents.get(limitsName) ?? {};

@@ -4,9 +4,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, hourMs, minuteMs, secondMs, windowMs, yearMs } from '../../src/base/index.ts';
 import { SimCluster } from './cluster.ts';
-import { demandInForce, relaxedWhileAway, setEntries, undoneAfterGrowth, undoneInMinority } from './horizon-cases.ts';
+import { relaxedWhileAway, undoneAfterGrowth, undoneInMinority } from './horizon-cases.ts';
 import { addUp, runScenario, type Totals } from './run.ts';
-import { Stage } from './stage.ts';
 
 /** With these seeds, no clock is hours wrong. */
 const seeds = [1, 2, 3];
@@ -90,18 +89,4 @@ test('retention by selector changes under faults: no expired sample returns, and
 test('an entry is taken back while an owner is away, on the small side of a split, and after all owners have changed', async () => {
   for (const run of [relaxedWhileAway, undoneInMinority, undoneAfterGrowth])
     assert.deepEqual(await run(1), [], run.name);
-});
-
-test('retention by selector waits until all members are upgraded, and says so', async () => {
-  const stage = await Stage.set(1, undefined, 3);
-  const { cluster } = stage;
-  await stage.finish(setEntries(cluster, 'n0', [{ selector: '[0]', keepMs: hourMs }]));
-  // Before the first step, the others go back to an earlier release.
-  cluster.upgradedMs = Number.POSITIVE_INFINITY;
-  await stage.pass(10 * secondMs);
-  assert.equal(stage.node('n0').horizons?.hindrance, 'n1, n2 must first be upgraded');
-  assert.equal(stage.node('n0').state.clusterState.selectorRetention.version, 0);
-  cluster.upgradedMs = 0;
-  await demandInForce(cluster);
-  assert.deepEqual(stage.end(), []);
 });

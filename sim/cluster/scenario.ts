@@ -121,9 +121,6 @@ class Scenario implements Site {
     network.conditions.lossShare = random.below(3) === 0 ? 0 : random.float() * 0.1;
     network.conditions.duplicateShare = random.float() * 0.05;
     network.conditions.delayMsMax = 1 + random.float() * 60;
-    if (random.below(3) === 0) {
-      this.#cluster.upgradedMs = Math.max(this.#cluster.upgradedMs, world.nowMs + random.below(this.#durationMs));
-    }
     this.#repeat(60 + random.below(200), () => this.#write());
     this.#repeat(100 + random.below(200), () => this.#cluster.read(random.below(8) === 0));
     this.#repeat(300 + random.below(900), () => this.#isCalm || this.#fault());

@@ -145,7 +145,7 @@ export const decodedForFormerOwners: Case = async (seed, plant) => {
   const node = stage.node('n0');
   const samples = Array.from({ length: seriesCount }, (_, each) => cluster.scraped(each));
   const { sentMs } = cluster.checker.sent(samples, cluster.world.nowMs);
-  const decoded = await node.state.store.decode(encodeSamples(samples), { takesCompanions: true });
+  const decoded = await node.state.store.decode(encodeSamples(samples));
   cluster.add('n3', ['n0']);
   await stage.pass(15 * secondMs);
   await stage.finish(node.write(decoded));

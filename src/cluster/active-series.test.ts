@@ -6,7 +6,6 @@ import { TestOwners } from '../../test/fixtures/cluster/owners.ts';
 import { minuteMs, secondMs } from '../base/index.ts';
 import { MemberForLimits } from './active-series.ts';
 import type { ClusterState } from './cluster-state/index.ts';
-import { ownFormats } from './formats.ts';
 
 test('a member asks the others when it has gained partitions, and not at every change of the members', async () => {
   // The first three active members own everything.
@@ -15,7 +14,6 @@ test('a member asks the others when it has gained partitions, and not at every c
   for (const { context } of owners.owners.values()) {
     const spread = {
       ...context,
-      toldFormats: () => ownFormats,
       isAlive: (name: string) => name !== 'e',
       random: () => 0,
     };

@@ -15,7 +15,7 @@ import {
   peerHeaderBytes,
   peerOpeningBytesMax,
 } from './peer-frame.ts';
-import { commonPeerVersion, decodePeerOpening, encodePeerOpening, type PeerOpening } from './peer-opening.ts';
+import { decodePeerOpening, encodePeerOpening, ownVersions, versionOfPeer, type PeerOpening } from './peer-opening.ts';
 import { decodePeerSamples, encodePeerSamples } from './peer-samples.ts';
 
 const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
@@ -203,10 +203,10 @@ suite('openings', () => {
     }
   });
 
-  test('agree on the highest common version, if there is one', () => {
-    assert.equal(commonPeerVersion({ versionMin: 1, versionMax: 3 }), 1);
-    assert.equal(commonPeerVersion({ versionMin: 2, versionMax: 3 }), undefined);
-    assert.equal(commonPeerVersion({ versionMin: 0, versionMax: 0 }), undefined);
+  test('tell the version by its number, or by the whole list of formats', () => {
+    const listed = { ...opening, ...ownVersions, versionMax: 1 };
+    const shorter = { ...listed, formats: new Map([...ownVersions.formats].slice(0, -1)) };
+    assert.deepEqual([listed, shorter, { ...shorter, versionMax: 28 }].map(versionOfPeer), [26, 1, 28]);
   });
 });
 

@@ -1,7 +1,7 @@
 // Courses of faults over a cluster under load, and what has to hold in the end. Each is run by `main.ts`; the brief ones in CI too.
-import { ownFormats } from '../../src/cluster/index.ts';
 import { minuteMs, secondMs } from '../../src/base/index.ts';
-import { lastReleaseVersion, type ReleaseVersion } from '../support/last-release.ts';
+import { protocol } from '../../src/model/index.ts';
+import { lastReleaseVersion } from '../support/last-release.ts';
 import { alerting } from './alert-watch.ts';
 import {
   added,
@@ -16,10 +16,10 @@ import {
   isolated,
   killed,
   nothing,
-  reading,
   restarted,
   setBack,
   slowed,
+  speaking,
   stuck,
   upgraded,
   wiped,
@@ -28,7 +28,7 @@ import {
 } from './faults.ts';
 import type { MachineRoom } from './machines.ts';
 import { ordinary, overloaded, recovered } from './overload.ts';
-import { lastingAlerts, rulesEvaluated, rulesRefused, rulesSet } from './rule-steps.ts';
+import { lastingAlerts, rulesEvaluated, rulesSet } from './rule-steps.ts';
 import { type Cast, type Load, Stage } from './stage.ts';
 
 const smallDisk = 2;
@@ -52,58 +52,39 @@ interface Course extends Cast {
   readonly faults: readonly Fault[];
 }
 
-/** The formats that each release has added, all in their first version. */
-const addedFormats: Readonly<Record<ReleaseVersion, string>> = {
-  '0.1.0': 'samples',
-  '0.2.0': 'record deletes report spans histograms',
-  '0.3.0': 'metadata pieces census early documents horizons limits tenants',
-  '0.4.0': 'scraping problems',
-  '0.5.0': 'scraped generated',
-  '0.6.0': 'changes agreement',
-  '0.7.0': 'room gaps bitmaps compressed usage',
-  '0.8.0': 'selectors vouchers news',
-};
-
-function formatsOf(version: ReleaseVersion): Record<string, number> {
-  const added = Object.values(addedFormats).slice(0, Object.keys(addedFormats).indexOf(version) + 1);
-  return Object.fromEntries(added.flatMap((names) => names.split(' ')).map((name) => [name, 1]));
-}
-
-/** A release and this version in one cluster, upgraded and set back node by node. Then each fills the other. */
-function upgradeFrom(version: ReleaseVersion, nodesCount: number): Course {
+/** The last release and this version in one cluster, upgraded and set back node by node. Then each fills the other. */
+function upgradeOf(nodesCount: number): Course {
   const all = indexesBelow(nodesCount);
-  const formats = formatsOf(version);
-  const hasRules = 'documents' in formats;
   const alerts = lastingAlerts();
-  const alertsGoOn = hasRules ? [alerts.goOn(0)] : [];
-  // Each time, all senders are of the other version.
-  const fills = [filledByPieces(), ...all.map(upgraded), filledByPieces(version)];
   return {
     nodesCount,
     load: lightLoad,
-    beginsWith: version,
-    scrapes: 'scraping' in formats,
+    beginsWith: lastReleaseVersion,
+    scrapes: true,
     faults: [
-      nothing(5 * secondMs, `all of ${version}`),
-      ...(hasRules ? [rulesSet(0), alerts.begin(0)] : []),
+      nothing(5 * secondMs, `all of ${lastReleaseVersion}`),
+      rulesSet(0),
+      alerts.begin(0),
       upgraded(0),
-      ...alertsGoOn,
-      reading(formats),
-      ...(hasRules ? [] : [rulesRefused(0)]),
+      alerts.goOn(0),
+      speaking(protocol.floor),
       killed(1, 0),
       ...all.slice(1).map(upgraded),
-      reading(Object.fromEntries(ownFormats)),
+      speaking(protocol.own),
       rulesSet(1),
       nothing(5 * secondMs, 'all of this version'),
-      ...alertsGoOn,
-      setBack(2, version),
-      reading(formats),
+      alerts.goOn(0),
+      setBack(2),
+      speaking(protocol.floor),
       killed(0, 0),
-      ...[...all.slice(3), 1].map((index) => setBack(index, version)),
+      ...[...all.slice(3), 1].map(setBack),
       rulesEvaluated(0),
-      setBack(0, version),
-      ...alertsGoOn,
-      ...('pieces' in formats ? fills : []),
+      setBack(0),
+      alerts.goOn(0),
+      // Each time, all senders are of the other version.
+      filledByPieces(),
+      ...all.map(upgraded),
+      filledByPieces(lastReleaseVersion),
     ],
   };
 }
@@ -176,15 +157,13 @@ export const courses: Readonly<Record<string, Course>> = {
     faults: [
       nothing(2 * secondMs, `all of ${lastReleaseVersion}`),
       upgraded(0),
-      reading(formatsOf(lastReleaseVersion)),
+      speaking(protocol.floor),
       rulesSet(0),
       killed(1, 2 * secondMs),
-      setBack(0, lastReleaseVersion),
+      setBack(0),
     ],
   },
-  versions: upgradeFrom(lastReleaseVersion, 5),
-  'earlier-version': upgradeFrom('0.2.0', 3),
-  'oldest-version': upgradeFrom('0.1.0', 3),
+  versions: upgradeOf(5),
   growth: {
     nodesCount: 5,
     load: fullLoad,

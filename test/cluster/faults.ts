@@ -2,8 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hourMs, secondMs } from '../../src/base/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
+import { until } from '../fixtures/server/node.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
-import { release, type ReleaseVersion } from '../support/last-release.ts';
+import { lastReleaseVersion, release, type ReleaseVersion } from '../support/last-release.ts';
 import { repositoryRoot } from '../support/servers.ts';
 import type { FleetNode } from './fleet.ts';
 import type { Cut } from './machines.ts';
@@ -78,12 +79,6 @@ function exchanged(index: number, name: string, programOf: () => string): Fault 
     afterMs: 0,
     async happen({ fleet }) {
       const node = fleet.node(index);
-      // The way back that the changelog gives for a node with lanes.
-      if (node.lanes && node.program === repositoryRoot) {
-        await node.stop();
-        node.lanes = '1';
-        await node.start();
-      }
       await node.flush();
       await node.stop();
       node.program = programOf();
@@ -93,27 +88,18 @@ function exchanged(index: number, name: string, programOf: () => string): Fault 
 }
 
 export const upgraded = (index: number): Fault => exchanged(index, 'is upgraded', () => repositoryRoot);
-export const setBack = (index: number, version: ReleaseVersion): Fault =>
-  exchanged(index, `is set back to ${version}`, () => release(version));
+export const setBack = (index: number): Fault =>
+  exchanged(index, `is set back to ${lastReleaseVersion}`, () => release(lastReleaseVersion));
 
-/** What this version's nodes say that all members read. */
-export function reading(formats: Readonly<Record<string, number>>): Fault {
-  const expected = JSON.stringify(formats);
-  return {
-    name: `all members read ${expected}`,
-    afterMs: 0,
-    async happen({ fleet, journal }) {
-      for (const node of fleet.members.filter(({ program }) => program === repositoryRoot)) {
-        let found = '';
-        for (const endMs = performance.now() + wholeTimeoutMs; found !== expected && performance.now() < endMs;) {
-          found = JSON.stringify((await node.status()).formats);
-          if (found !== expected) await sleep(200);
-        }
-        if (found !== expected) journal.violated(`${node.name} says that all members read ${found}, not ${expected}`);
-      }
-    },
-  };
-}
+/** This version's nodes come to say that the cluster has this version of the protocol. */
+export const speaking = (version: number): Fault => ({
+  name: `the cluster speaks version ${version}`,
+  afterMs: 0,
+  async happen({ fleet }) {
+    for (const node of fleet.members.filter(({ program }) => program === repositoryRoot))
+      await until(async () => (await node.status()).formats['protocol'] === version, `${node.name} says ${version}`);
+  },
+});
 
 async function killTogether(nodes: readonly FleetNode[], lasting: Lasting): Promise<void> {
   await Promise.all(nodes.map((node) => node.kill()));

@@ -46,8 +46,8 @@ export class FleetNode {
   #process: ServerProcess | undefined;
   /** The checkout that it is started from next. */
   program = repositoryRoot;
-  /** Its option `--lanes`, if it runs this version. */
-  lanes = nextLanesOption().lanes;
+  /** Its option `--lanes`. */
+  readonly lanes = nextLanesOption().lanes;
   readonly #options: readonly string[];
 
   /** `options`: those that all nodes share, as they are at each start. */
@@ -93,7 +93,7 @@ export class FleetNode {
       ...this.#options,
       '--retention=100y',
       ...(this.zone ? [`--zone=${this.zone}`] : []),
-      ...(this.lanes && this.program === repositoryRoot ? [`--lanes=${this.lanes}`] : []),
+      ...(this.lanes ? [`--lanes=${this.lanes}`] : []),
     ];
     const [command = '', ...commandArguments] = [...prefix, ...node];
     // The log must not go to a disk that is full.
@@ -335,7 +335,6 @@ export class Fleet {
 
   /** Hints that were delivered stay until the next flush. Causes one, and waits until they are gone. */
   async hintsDropped(node: FleetNode, timeoutMs: number): Promise<void> {
-    // Earlier releases drop them at once, and have no such count.
     const areGone = async (): Promise<boolean> => !(await node.status()).partitions.delivered;
     if (await areGone()) return;
     await node.flush();

@@ -30,11 +30,6 @@ const step = (name: string, index: number, happen: (node: FleetNode) => Promise<
   happen: ({ fleet }) => happen(fleet.node(index)),
 });
 
-export const rulesRefused = (index: number): Fault =>
-  step('rules beside older members', index, async (node) =>
-    assert.match(await setRules(node), /^503 .*must first be upgraded/),
-  );
-
 export const rulesSet = (index: number): Fault =>
   step('rules are set', index, async (node) => assert.match(await setRules(node), /^200 /));
 

@@ -50,7 +50,6 @@ export async function startMachine({ name, port, peers, disk, memory = {}, ...gi
     node: name,
     store: store.id,
     stateHash: '0'.repeat(32),
-    formats: new Map([['samples', 1]]),
   };
   const links = await PeerConnections.start(
     { clock, network: new NodeNetwork(), random, log },

@@ -154,18 +154,6 @@ function contract(name: string, makeDisk: () => Disk): void {
       assert.ok(disk.freeBytes() > 0);
     });
 
-    test('the mark of a lock outlasts later runs', () => {
-      const disk = makeDisk();
-      const marks = [false, true, false, false].map((isMarking) => {
-        const lock = disk.lock('lock');
-        const { isMarked } = lock;
-        if (isMarking) lock.mark();
-        lock.release();
-        return isMarked;
-      });
-      assert.deepEqual(marks, [false, false, true, true]);
-    });
-
     test('the lock holds when its file has been removed', () => {
       const disk = makeDisk();
       const lock = disk.lock('lock');

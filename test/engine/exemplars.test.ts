@@ -178,19 +178,3 @@ test('several servers that scrape one target produce a single set of exemplars',
   const ofB = { ...everything, selectors: [[new Matcher('__replica__', '=', 'b')]] };
   assert.equal((await found(world, ofB)).length, 3);
 });
-
-test('while a member of the cluster does not support exemplars, they are skipped', async () => {
-  const world = await openWorld(new SimDisk(), { replication: { onLogCut: () => Promise.resolve(new Uint8Array(0)) } });
-  const { replication } = world.storage.ingester;
-  const body = encode([
-    { labels: labelsOf(1).pairs, timestampsMs: [startMs], values: Float64Array.of(7) },
-    exemplarOf(1, { timestampMs: startMs }),
-  ]);
-  const decoded = replication.decode(body, { version: 2, takesCompanions: false });
-  assert.deepEqual(
-    [decoded.samplesCount, decoded.written, decoded.rejections.map(({ reason }) => reason)],
-    [1, { samples: 1, histograms: 0, exemplars: 0 }, ['EXEMPLAR_UNSUPPORTED']],
-  );
-  await world.clock.runUntil(replication.appendKept(decoded.writeId, decoded.groups));
-  assert.deepEqual(await found(world), []);
-});

@@ -4,10 +4,8 @@ import { test } from 'node:test';
 import { dayMs, hourMs, mib, SeededRandom } from '../../src/base/index.ts';
 import { collectBuffersWithHeap } from '../../src/node/index.ts';
 import { countingHistograms } from '../fixtures/model/histograms.ts';
-import { Manifest } from '../../src/storage/manifest/manifest-file.ts';
 import { readFile } from '../../src/storage/read-file.ts';
 import { SimDisk } from '../../sim/disk.ts';
-import { SimRandom } from '../../sim/random.ts';
 import { histogramSample, labelsOf, readAll, type Sample } from '../crash/world.ts';
 import { Member, oldWindow, wholeWindow } from './piece-members.ts';
 
@@ -121,25 +119,13 @@ test('a partition that was dropped here is shown again when a piece brings it ba
   assert.deepEqual(await readAll(receiver), valuesOf(samplesOf(numbers(40))));
 });
 
-const mayHoldCompanions = ({ disk }: Member): boolean =>
-  Manifest.open({ disk: disk.afterCrash(undefined), random: new SimRandom(1), onFatal: assert.ifError })
-    .mayHoldCompanions;
-
 const histograms = countingHistograms(new SeededRandom(1), 3, 9).map((each, day) =>
   histogramSample(5, timeOf(day), each),
 );
 
-test('histograms come along, and only they make MANIFEST keep out releases that do not read them', async () => {
+test('histograms come along', async () => {
   const [sender, receiver] = [await holding([...histograms, ...samplesOf([1, 2])]), await holding()];
-  await receiver.take(await sender.make({ ...wholeWindow, partitions: partitionsOf(sender, [1]) }));
-  assert.equal(mayHoldCompanions(receiver), false);
-  await receiver.take(
-    await sender.make({
-      ...wholeWindow,
-      partitions: wholeWindow.partitions.filter((each) => each !== partitionsOf(sender, [1])[0]),
-    }),
-  );
-  assert.equal(mayHoldCompanions(receiver), true);
+  await receiver.take(await sender.make());
   assert.deepEqual(await readAll(receiver), await readAll(sender));
 });
 
@@ -207,7 +193,6 @@ test('after a crash or a failure at any disk operation, each part of a piece is 
       const kept = [...valuesOf(own), ...[...all].filter(([key]) => isTaken || found.has(key))];
       assert.deepEqual(found, new Map(kept), what);
       assert.ok([0, 3, 6, 9].includes(found.size - own.length), what);
-      if (found.has(`5 ${timeOf(0)}`)) assert.ok(mayHoldCompanions(next), what);
       await next.take(files);
       assert.deepEqual(await readAll(next), new Map([...valuesOf(own), ...all]), what);
     }

@@ -94,21 +94,6 @@ test('start timestamps are read back from memory, the WAL and parts, but only by
   await assertHolds(90);
 });
 
-test('while a member of the cluster does not support start timestamps, samples are stored without them', async () => {
-  const world = await openWorld(new SimDisk(), { replication: { onLogCut: () => Promise.resolve(new Uint8Array(0)) } });
-  const { replication } = world.storage.ingester;
-  const decoded = replication.decode(scrapes(10, 20), { version: 2, takesCompanions: false });
-  assert.deepEqual([decoded.samplesCount, decoded.rejections], [20, []]);
-  await world.clock.runUntil(replication.appendKept(decoded.writeId, decoded.groups));
-  assert.deepEqual(
-    [...(await readStarts(world, true))],
-    [
-      ['1', [10, undefined]],
-      ['2', [10, undefined]],
-    ],
-  );
-});
-
 test('a delete removes start timestamps too, and they can be written again', async () => {
   const world = await openWorld(new SimDisk());
   const write = (body: Uint8Array) => world.clock.runUntil(world.storage.ingester.write(body, 2));

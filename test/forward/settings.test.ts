@@ -80,7 +80,6 @@ test('members that lack an entry are named, also those of an earlier release', (
       ['b', told([])],
       ['c', told()],
     ],
-    [],
     true,
   );
   assert.deepEqual(

@@ -13,20 +13,19 @@ const proposal = {
   isRefused: true,
 };
 
-test('the fields of version 0.3.0 are read and written as they were first', () => {
+test('the fields that release 0.3.0 added are read and written with the same bytes, also the one that nothing uses', () => {
   let member = testMember('a', { format: 5 });
   member = { ...member, ...proposals.set(member, [proposal]) };
   member = { ...member, ...fences.set(member, [{ store: 'b-s1', count: 300 }]) };
   member = { ...member, ...wantsToLeave.set(member, true) };
   member = { ...member, ...ignoredRetentionMs.set(member, 259_200_000) };
-  const original = ClusterState.empty('original').with(testMember('x')).with(testMember('y')).withEditionInUse(5);
-  const written = original.restoredAs('restored').with(member).encode();
   const hex = readFileSync(new URL('../../../test/golden/record/added-fields.hex', import.meta.url), 'utf8').trim();
-  assert.equal(Buffer.from(written).toString('hex'), hex);
 
   const read = ClusterState.decode(new Uint8Array(Buffer.from(hex, 'hex')));
   const entry = read.member('a');
-  assert.deepEqual([read.editionInUse, read.origin], [5, { clusterId: 'original', membersCount: 2 }]);
+  assert.equal(Buffer.from(read.encode()).toString('hex'), hex);
+  assert.equal(Buffer.from(ClusterState.empty('restored').merge(read).encode()).toString('hex'), hex);
+  assert.deepEqual([read.origin, entry], [{ clusterId: 'original', membersCount: 2 }, member]);
   assert.deepEqual(
     [proposals.of(entry), fences.of(entry), wantsToLeave.of(entry), ignoredRetentionMs.of(entry)],
     [[proposal], [{ store: 'b-s1', count: 300 }], true, 259_200_000],

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TimbalaError } from '../../base/index.ts';
-import { ownFormats } from '../formats.ts';
-import { helloQuestion } from '../hello.ts';
 import { type TestOwner, TestOwners } from '../../../test/fixtures/cluster/owners.ts';
 import { type MemberReport, Reports } from './reports.ts';
 
@@ -13,35 +11,31 @@ function reportOf({ state }: TestOwner): MemberReport {
   return { isReplayed: state.isReady, heldCount: state.held.size, backlog, vitals: undefined };
 }
 
-test('each member is asked what it can tell: an earlier version only whether it is there', async () => {
-  const owners = await TestOwners.start(['a', 'b', 'c', 'd', 'e']);
-  const [a, b, c] = [owners.get('a'), owners.get('b'), owners.get('c')];
-  const earlier = new Map([['samples', 1]]);
-  const toldFormats = (name: string): ReadonlyMap<string, number> => (name === 'b' ? earlier : ownFormats);
-  b.context.exchange.answer(helloQuestion, async () => ({ body: {} }));
-  void new Reports(c.state, c.context.exchange, toldFormats, deadlineMs, () => reportOf(c));
+test('each member reports, or counts as away or starting', async () => {
+  const owners = await TestOwners.start(['a', 'c', 'd', 'e']);
+  const [a, c] = [owners.get('a'), owners.get('c')];
+  void new Reports(c.state, c.context.exchange, deadlineMs, () => reportOf(c));
   a.onRequest = (_topic, to, pass) => {
     if (to === 'd') throw new TimbalaError('PEER_UNREACHABLE', 'connect ECONNREFUSED');
     if (to === 'e') throw new TimbalaError('PEER_STARTING', 'it reads its WAL');
     return pass();
   };
-  const reports = new Reports(a.state, a.context.exchange, toldFormats, deadlineMs, () => reportOf(a));
+  const reports = new Reports(a.state, a.context.exchange, deadlineMs, () => reportOf(a));
   const heard = await a.settled(reports.gather());
   assert.deepEqual(
-    ['a', 'b', 'c', 'd', 'e'].map((name) => {
-      const { presence, report, isEarlier } = heard.get(name) ?? {};
-      return [presence, isEarlier ? 'earlier' : report !== undefined];
+    ['a', 'c', 'd', 'e'].map((name) => {
+      const { presence, report } = heard.get(name) ?? {};
+      return [presence, report !== undefined];
     }),
     [
       ['here', true],
-      ['here', 'earlier'],
       ['here', true],
       ['away', false],
       ['starting', false],
     ],
   );
-  assert.deepEqual([...a.asked].sort(), ['hello b', 'report c', 'report d', 'report e']);
+  assert.deepEqual([...a.asked].sort(), ['report c', 'report d', 'report e']);
   // Several open pages ask no more than one.
   await a.settled(Promise.all([reports.gather(), reports.gather()]));
-  assert.equal(a.asked.length, 4);
+  assert.equal(a.asked.length, 3);
 });

@@ -14,6 +14,7 @@ import {
   encodePeerOpening,
   PeerFrameReader,
   peerFrameTypes,
+  ownVersions,
   type PeerOpening,
 } from '../../wire/index.ts';
 import type { PeerFrame } from '../contracts.ts';
@@ -39,8 +40,7 @@ suite('hostile peers', () => {
       [
         encodePeerOpening({
           ...identityOf('evil'),
-          versionMin: 1,
-          versionMax: 1,
+          ...ownVersions,
           to: 'b',
           connectionClass: 1,
           windowBytes: 1_000,

@@ -8,7 +8,7 @@ import { after, suite, test } from 'node:test';
 import { startIdleMs } from '../../../test/support/waiting.ts';
 import { hasCode, mib } from '../../base/index.ts';
 import { NodeNetwork, SystemClock, SystemRandom } from '../../node/index.ts';
-import { controlFrame, encodePeerFrame, encodePeerOpening, peerFrameTypes } from '../../wire/index.ts';
+import { controlFrame, encodePeerFrame, encodePeerOpening, ownVersions, peerFrameTypes } from '../../wire/index.ts';
 import type { PeerHandler } from '../contracts.ts';
 import { classLimits } from './classes.ts';
 import { PeerConnections } from './index.ts';
@@ -125,7 +125,7 @@ suite('peer connections on sockets', () => {
     b.peers.onRequest = handler;
     const socket = connect(b.peers.address.port, '127.0.0.1');
     socket.on('error', () => undefined);
-    const opening = { ...identityOf('deaf'), versionMin: 1, versionMax: 1, to: 'b', connectionClass: 0 };
+    const opening = { ...identityOf('deaf'), ...ownVersions, to: 'b', connectionClass: 0 };
     // The largest possible credit, for answers that are never read.
     const encoded = encodePeerOpening({ ...opening, windowBytes: 0xffff_ffff });
     socket.write(encodePeerFrame(controlFrame(peerFrameTypes.opening), [encoded]));

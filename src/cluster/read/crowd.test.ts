@@ -7,7 +7,7 @@ import { SimWorld } from '../../../sim/world.ts';
 import type { PeerFrame } from '../contracts.ts';
 import type { Question } from '../exchange.ts';
 import { pass, settled, simulatedNode } from '../../../test/fixtures/cluster/peers.ts';
-import { type ReadPiece, readMoreQuestion, readQuestion } from './serve.ts';
+import { namedReadQuestion, type ReadPiece, readMoreQuestion } from './serve.ts';
 import { detachedReadServer } from '../../../test/fixtures/cluster/read-server.ts';
 
 /** A node at `s` that serves reads of so many frames, as the exchange would let it. */
@@ -49,7 +49,7 @@ test('those who wait for a place do not keep those from going on who have one', 
       return reply.read(new ByteReader(body));
     };
     const selection = { fromMs: 0, toMs: 1, wanted: new Uint8Array() };
-    let piece = await put(readQuestion, { ...selection, segments: [], dropsCount: 0 });
+    let piece = await put(namedReadQuestion, { ...selection, assumed: undefined, segments: [], dropsCount: 0 });
     let count = 1;
     for (; !piece.isLast; count++) piece = await put(readMoreQuestion, { read: piece.read, number: count });
     return count;

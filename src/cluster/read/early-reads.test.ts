@@ -5,7 +5,7 @@ import { series, Stage } from '../../../sim/cluster/stage.ts';
 import { ByteReader, minuteMs, secondMs, TimbalaError } from '../../base/index.ts';
 import type { PeerLinks } from '../contracts.ts';
 
-async function clusterOf(nodesCount: number, hasOldMember = false) {
+async function clusterOf(nodesCount: number) {
   const topics: string[] = [];
   const links = (inner: PeerLinks): PeerLinks =>
     Object.assign(Object.create(inner) as PeerLinks, {
@@ -14,7 +14,7 @@ async function clusterOf(nodesCount: number, hasOldMember = false) {
         return inner.request(to, frame, ...rest);
       },
     });
-  const stage = await Stage.set(1, { links, hasOldMember }, nodesCount);
+  const stage = await Stage.set(1, { links }, nodesCount);
   /** The number of requests of a read of the last minute, by topic. */
   const read = async (at = 'n0'): Promise<Record<string, number>> => {
     const { nowMs } = stage.cluster;
@@ -57,12 +57,6 @@ test('members without a share confirm too, and one that is down is asked first f
   stage.cluster.crash('n1');
   for (let count = 0; count < 3; count++) await read();
   assert.deepEqual([counters.early, counters.stale], [2, 1]);
-  stage.end();
-});
-
-test('members of an earlier version get only the requests that they know', async () => {
-  const { stage, read } = await clusterOf(5, true);
-  for (let count = 0; count < 3; count++) assert.deepEqual(Object.keys(await read()), ['marks', 'read']);
   stage.end();
 });
 

@@ -23,10 +23,9 @@ const requests = {
   samples: { kind: 'samples' },
   stretch: { kind: 'samples', pin: 1 },
   oneCopy: { kind: 'one-copy', partition: 3 },
-  pushDown: { kind: 'push-down', reach, format: 'census' },
+  pushDown: { kind: 'push-down', reach },
   withOffset: { kind: 'push-down', reach: { ...reach, afterMs: -windowMs }, pin: 1 },
   firstRound: { kind: 'compare', isFirstRound: true, pin: 1 },
-  ofSelectors: { kind: 'compare', isFirstRound: true, pin: 1, format: 'selectors' },
   secondRound: { kind: 'compare', isFirstRound: false, pin: 1 },
   aggregate: { kind: 'aggregate', pin: 1 },
 } satisfies Record<string, ClusterRequest<number>>;
@@ -34,22 +33,18 @@ const requests = {
 type Name = keyof typeof requests;
 
 test('which shortcuts are declined before any member is asked', () => {
-  const table: [Name, facts: { nowMs?: number; ownsAll?: true; unread?: string }, reason?: string][] = [
+  const table: [Name, facts: { nowMs?: number; ownsAll?: true }, reason?: string][] = [
     ['samples', { ownsAll: true, nowMs: 0 }],
-    ['oneCopy', { unread: 'agreement' }],
+    ['oneCopy', {}],
     ['pushDown', {}],
     ['pushDown', { nowMs: 2 * windowMs - 1 }, 'recent'],
     ['withOffset', { nowMs: 2 * windowMs - 1 }],
     ['pushDown', { ownsAll: true, nowMs: 0 }, 'all_local'],
-    ['pushDown', { unread: 'census', nowMs: 0 }, 'old_member'],
     ['firstRound', { nowMs: 0 }],
-    ['firstRound', { unread: 'agreement' }, 'old_member'],
-    ['firstRound', { unread: 'selectors' }],
-    ['ofSelectors', { unread: 'selectors' }, 'old_member'],
     ['aggregate', { nowMs: 0 }],
   ];
-  for (const [name, { nowMs = 2 * windowMs, ownsAll = false, unread }, reason] of table) {
-    const facts = { nowMs, ownsAll: () => ownsAll, isReadByAll: (format: string) => format !== unread };
+  for (const [name, { nowMs = 2 * windowMs, ownsAll = false }, reason] of table) {
+    const facts = { nowMs, ownsAll: () => ownsAll };
     assert.equal(refusalOf(requests[name], facts)?.reason, reason, name);
   }
 });
@@ -112,13 +107,12 @@ test('what follows a setback', () => {
 
 test('a read that gets vouchers never recalls its survey, and these reads get none', () => {
   for (const request of [requests.samples, requests.firstRound]) {
-    assert.equal(refusalOfVouchers(request, true, undefined), undefined);
+    assert.equal(refusalOfVouchers(request, undefined), undefined);
     for (const isFirst of [true, false]) assert.equal(chooseSurvey(request, isFirst, false, true), 'vouched');
-    assert.equal(refusalOfVouchers(request, false, undefined)?.reason, 'old_member');
-    assert.deepEqual(refusalOfVouchers(request, true, failed('a')), failed('a'));
+    assert.deepEqual(refusalOfVouchers(request, failed('a')), failed('a'));
   }
   for (const request of [requests.stretch, { ...requests.firstRound, basis: 2 }])
-    assert.equal(refusalOfVouchers(request, true, undefined)?.reason, 'long_range');
+    assert.equal(refusalOfVouchers(request, undefined)?.reason, 'long_range');
 });
 
 test('the latest voucher counts, and is a fallback only if marks before it still matter', () => {

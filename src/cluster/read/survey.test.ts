@@ -43,11 +43,8 @@ function surveyorOf(silent: ReadonlySet<string>, afterwards: (asked: readonly st
       };
     },
   };
-  const marks = new MarksExchange(
-    state,
-    exchange as unknown as Exchange,
-    () => new Map(),
-    () => assert.fail('no voucher was asked for'),
+  const marks = new MarksExchange(state, exchange as unknown as Exchange, () =>
+    assert.fail('no voucher was asked for'),
   );
   const surveyor = new Surveyor(state, marks, timing, new HealthTable(clock, timing));
   return {

@@ -41,14 +41,8 @@ test('a member that is being filled is judged by the data of the others', () => 
   assert.deepEqual(forecastRoom([empty, halfway, member('c')]).fullNodes, ['a']);
 });
 
-test('a member that is down or older is unknown, and refuses nothing', () => {
-  const { warnings, fullNodes } = forecastRoom([
-    member('a', {}, { room: 'unheard' }),
-    member('b', {}, { room: 'older' }),
-  ]);
-  assert.match(
-    warnings.join('\n'),
-    /^The room on a is unknown, .* not respond.\nThe room on b is unknown, .* earlier version/,
-  );
+test('a member that is down is unknown, and refuses nothing', () => {
+  const { warnings, fullNodes } = forecastRoom([member('a', {}, { room: 'unheard' })]);
+  assert.deepEqual(warnings, ['The room on a is unknown, because it does not respond.']);
   assert.deepEqual(fullNodes, []);
 });

@@ -116,9 +116,3 @@ test('after a restart, only the samples up to the newest stored one are in doubt
   await stage.pass(minuteMs - 5 * secondMs);
   assert.deepEqual(await read().then(({ reason, sourcesCount }) => [reason, sourcesCount]), [undefined, 1]);
 });
-
-test('beside an older member, nobody is asked for a voucher or a timestamp', async (t) => {
-  const { topics, read } = await clusterOf(t, { hasOldMember: true });
-  assert.equal((await read()).reason, 'old_member');
-  assert.deepEqual(topics.intersection(new Set(['marks-vouched', 'newest'])), new Set());
-});

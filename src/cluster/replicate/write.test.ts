@@ -25,7 +25,7 @@ async function stage(
   const owners = await TestOwners.start(names);
   const writers = names.map((name) => {
     const { state, context } = owners.get(name);
-    return new Writer(state, context.exchange, context.timing, () => undefined);
+    return new Writer(state, context.exchange, context.timing);
   });
   const a = owners.get('a');
   const write = async (series: readonly number[] = [0]): Promise<void> => {

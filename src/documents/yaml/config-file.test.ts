@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parse } from 'yaml';
 import * as z from 'zod';
-import { ConfigFile, integer, list, portableText, section, wholeNumber } from './index.ts';
+import { ConfigFile, integer, list, section, wholeNumber } from './index.ts';
 
 const read = (yaml: string): ConfigFile => new ConfigFile(yaml, 'f.yml', 'CONFIG_FILE');
 
@@ -27,14 +26,12 @@ const savings = [
   (yaml: string) => `\ufeff${yaml.replaceAll('\n', '\r\n')}`,
 ];
 
-test('what Prometheus reads is read, with any line ends, and can be handed to a parser of YAML 1.2', () => {
+test('what Prometheus reads is read, with any line ends', () => {
   for (const [yaml, expected] of laxTexts) {
     for (const saved of savings.map((save) => save(yaml))) {
       assert.deepEqual(read(saved).content, expected, saved);
-      assert.deepEqual(parse(portableText(saved), { schema: 'failsafe', merge: true, logLevel: 'error' }), expected);
     }
   }
-  assert.equal(portableText('a: b # why\n'), 'a: b # why\n');
 });
 
 test('a mistake names its line, also after lax text and behind an alias', () => {

@@ -41,15 +41,14 @@ function stored(series: readonly Labels[]): Pick<Queryable, 'select'> {
 }
 
 /** What two equal queries ask of nodes that have one of these series each. */
-async function requestsFor(series: readonly Labels[], isUpgraded = true): Promise<string[]> {
+async function requestsFor(series: readonly Labels[]): Promise<string[]> {
   const asked: string[] = [];
   const cluster = Object.assign(new MemoryQueryable(), {
     select: (requests) => {
       asked.push('samples');
       return stored(series).select(requests, control);
     },
-    fragments: playedFragments(async ({ encoded, reach: { startMs, beforeMs, afterMs }, format }) => {
-      if (format !== undefined && !isUpgraded) return undefined;
+    fragments: playedFragments(async ({ encoded, reach: { startMs, beforeMs, afterMs } }) => {
       const { task = 'plain' } = decodeFragmentRequest(encoded);
       asked.push(typeof task === 'string' ? task : 'leads');
       const range = { fromMs: startMs - beforeMs, toMs: startMs + afterMs };
@@ -82,12 +81,6 @@ test('the next query begins with the census that was needed', async () => {
 test('floats on one node and histograms on another need a census, and the series that has both is selected once', async () => {
   const series = [m({ i: '1' }), companionOf(m({ i: '1' })), m({ i: '2' })];
   assert.deepEqual(await requestsFor(series), ['alike, summary, list, leads, samples', 'list, leads, samples']);
-});
-
-test('beside a member of an earlier version, only plain floats are aggregated', async () => {
-  assert.deepEqual(await requestsFor([m({})], false), ['plain', 'plain']);
-  assert.deepEqual(await requestsFor([companionOf(m({}))], false), ['plain, samples', 'plain, samples']);
-  assert.deepEqual(await requestsFor(pair, false), ['plain, samples, samples', 'plain, samples']);
 });
 
 test('a bug in a push-down is reported, and the samples give the answer', async () => {

@@ -26,7 +26,6 @@ const metadataOf = (fields: Partial<NodeMetadata> = {}): NodeMetadata => ({
   clusterId,
   stateHash: '',
   peerAddress: '127.0.0.1:1',
-  formats: { frame: 1 },
   ...fields,
 });
 

@@ -14,12 +14,12 @@ const membersIn = (...states: (AlertingState | undefined)[]): MemberProblems[] =
   ]);
 
 test('a problem is listed once, with all members that have it', () => {
-  const { problems } = problemsPage([], membersIn('failing', 'working', 'failing'), [], true);
+  const { problems } = problemsPage([], membersIn('failing', 'working', 'failing'), true);
   assert.deepEqual(problems, [{ ...unsent, nodes: ['n0', 'n2'] }]);
 });
 
 test('a member that responds but does not tell its problems is one', () => {
-  const { problems } = problemsPage([], membersIn('working', undefined), [], true);
+  const { problems } = problemsPage([], membersIn('working', undefined), true);
   assert.deepEqual(
     problems.map(({ nodes }) => nodes),
     [['n1']],
@@ -32,7 +32,7 @@ test('members that differ in storing external labels are a problem, also beside 
       `n${index}`,
       { alerting: 'unneeded', problems: [], ...(value !== undefined && { storesExternalLabels: value }) },
     ]);
-    return problemsPage([], members, [], true).problems.map(({ nodes }) => nodes);
+    return problemsPage([], members, true).problems.map(({ nodes }) => nodes);
   };
   assert.deepEqual([nodesOf(false, false), nodesOf(true, undefined), nodesOf(false)], [[], [], []]);
   assert.deepEqual([nodesOf(true, false, false), nodesOf(false, undefined)], [[['n1', 'n2']], [['n0']]]);
@@ -44,24 +44,23 @@ test('a member without authentication is named if another has it, and one that d
       `n${index}`,
       { alerting: 'unneeded', problems: [], hasAuthentication },
     ]);
-    return problemsPage([], members, [], true).problems.map(({ nodes }) => nodes);
+    return problemsPage([], members, true).problems.map(({ nodes }) => nodes);
   };
   assert.deepEqual([nodesOf(false, false), nodesOf(true, undefined), nodesOf(false, undefined)], [[], [], []]);
   assert.deepEqual(nodesOf(false, true, undefined, false), [['n0', 'n3']]);
 });
 
 test('alerts reach nobody only if no member can be sending them', () => {
-  const cases: [MemberProblems[], earlierNodes: string[], expected: boolean][] = [
-    [membersIn('failing', 'untried'), [], true],
-    [membersIn('unset', 'unset'), [], true],
-    [membersIn('failing', 'working'), [], false],
-    [membersIn('unset', 'untried'), [], false],
-    [membersIn('failing', undefined), [], false],
-    [membersIn('failing'), ['old'], false],
+  const cases: [MemberProblems[], expected: boolean][] = [
+    [membersIn('failing', 'untried'), true],
+    [membersIn('unset', 'unset'), true],
+    [membersIn('failing', 'working'), false],
+    [membersIn('unset', 'untried'), false],
+    [membersIn('failing', undefined), false],
   ];
-  for (const [members, earlierNodes, expected] of cases) {
+  for (const [members, expected] of cases) {
     for (const seesNodes of [true, false]) {
-      const [first] = problemsPage([], members, earlierNodes, seesNodes).problems;
+      const [first] = problemsPage([], members, seesNodes).problems;
       assert.equal(first?.what.startsWith('Alerts reach nobody.') ?? false, expected, JSON.stringify(members));
     }
   }

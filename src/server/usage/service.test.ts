@@ -20,7 +20,6 @@ const unasked = (): never => assert.fail('no report is made');
 /** A node in the directory `here`, whose file has `content`. */
 class Run {
   readonly log = new TestLog();
-  readonly lock = { isMarked: true, mark: () => void (this.lock.isMarked = true) };
   readonly #clock = new SimClock(20_001 * dayMs);
   readonly #disk = Object.assign(new SimDisk(), { identity: () => 'here' });
   readonly #files = new StateFiles(this.#disk, () => undefined, '.');
@@ -45,7 +44,6 @@ class Run {
       clock: this.#clock,
       disk: this.#disk,
       log: this.log,
-      lock: this.lock,
       members: new Members(),
       isMember: false,
       facts: unasked,
@@ -73,7 +71,6 @@ test('a stored record opens whole, and a read is added to it within a minute', a
 
 test('the record of release 0.7.0 keeps its reads and days, and has no arrivals', async () => {
   const run = new Run(ofEarlier);
-  run.lock.isMarked = false;
   const expected = JSON.parse(withRead(ofEarlier).replaceAll('"lostDay"', '"cutDay": 0, "lostDay"')) as object;
   assert.deepEqual((await run.read()).saved, { ...expected, arrivals: [], directory: 'here' });
 });
@@ -86,10 +83,7 @@ test('a file that cannot be read prevents no start, and observation begins again
   }
 });
 
-test('observation begins again after a release that has ignored the file, and in a copy of a single node', async () => {
-  const reverted = new Run(golden);
-  reverted.lock.isMarked = false;
-  assert.deepEqual([(await reverted.read()).loss, reverted.lock.isMarked], [[20_001, 'release'], true]);
+test('observation begins again in a copy of a single node', async () => {
   const copied = golden.replace('here', 'there');
   assert.deepEqual((await new Run(copied).read()).loss, [20_001, 'copy']);
 });
@@ -103,24 +97,22 @@ test('the copy of a member keeps its reads, but knows no arrival until another m
 /** One other member, which only takes news. */
 class Other {
   state: 'here' | 'away' | 'left' | 'removed' = 'here';
-  isEarlier = false;
   readonly news: string[] = [];
 
   answer(): void {}
 
-  roster(format: string) {
+  roster() {
     const others = this.state === 'here' || this.state === 'away' ? ['b'] : [];
     return {
       others,
-      older: this.isEarlier && format === 'news' ? others : [],
       removed: this.state === 'removed' ? ['b'] : [],
     };
   }
 
-  async gather<Request, Reply>({ format }: { readonly format: string }, request: Request) {
-    const isTaken = format === 'news' && this.state === 'here';
+  async gather<Request, Reply>({ topic }: { readonly topic: string }, request: Request) {
+    const isTaken = topic === 'usage-news' && this.state === 'here';
     if (isTaken) this.news.push((request as { json: string }).json);
-    return { replies: isTaken ? [['b', {} as Reply] as const] : [], unheard: [], older: [] };
+    return { replies: isTaken ? [['b', {} as Reply] as const] : [], unheard: [] };
   }
 }
 
@@ -141,12 +133,11 @@ test('a member tells only the new read, but its whole record after it has reache
 });
 
 test('observation begins again after a member that may have taken reads along', async () => {
-  for (const [state, isEarlier, lostDay] of [
-    ['left', false, 19_997],
-    ['left', true, 20_001],
-    ['removed', false, 20_001],
+  for (const [state, lostDay] of [
+    ['left', 19_997],
+    ['removed', 20_001],
   ] as const) {
-    const members = Object.assign(new Other(), { isEarlier });
+    const members = new Other();
     const run = await new Run(golden).read({ isMember: true, members });
     members.state = state;
     await run.pass(120);

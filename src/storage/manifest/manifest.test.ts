@@ -221,25 +221,27 @@ suite('MANIFEST', () => {
     assert.throws(() => applyEncoded(new ManifestState(), file, 'MANIFEST'), { code: 'MANIFEST_VERSION' });
   });
 
-  test('earlier releases refuse a directory from its first histogram on', () => {
+  test('a directory has version 3 from its first tenant on', () => {
     const disk = new SimDisk();
-    const version = (): number => {
+    const version = (of = disk): number => {
       const header = new Uint8Array(8);
-      disk.open('MANIFEST', 'read').read(header, 0);
+      of.open('MANIFEST', 'read').read(header, 0);
       return header[7] as number;
     };
     const manifest = open(disk);
     manifest.save();
-    assert.deepEqual([version(), manifest.mayHoldCompanions], [1, false]);
+    assert.equal(version(), 2);
     manifest.commit({ add: [part(1)] });
-    manifest.allowCompanions();
+    manifest.allowTenants();
     manifest.commit({ add: [part(2)] });
-    assert.deepEqual([version(), manifest.mayHoldCompanions], [2, true]);
+    assert.equal(version(), 3);
     const crashed = disk.afterCrash(new SeededRandom(3));
     // A flipped bit in one of the two files does not reset the version.
-    crashed.open('MANIFEST', 'write').write(Uint8Array.of(3), 7);
+    crashed.open('MANIFEST', 'write').write(Uint8Array.of(2), 7);
     const reopened = open(crashed);
-    assert.deepEqual([reopened.mayHoldCompanions, reopened.state.parts.size, reopened.isComplete], [true, 2, true]);
+    assert.deepEqual([reopened.state.parts.size, reopened.isComplete], [2, true]);
+    reopened.save();
+    assert.equal(version(crashed), 3);
   });
 
   test('a file that has grown is rewritten and still contains everything', () => {

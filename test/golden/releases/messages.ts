@@ -139,13 +139,6 @@ const ofProtocols: Readonly<Record<string, Example>> = {
       },
     ],
   }),
-  'read request': ofCodec(messages.readRequest, {
-    dropsCount: 2,
-    fromMs,
-    toMs,
-    wanted: bytesOf(1),
-    segments: [{ fromMs: -1, toMs, partitions: bytesOf(255, 1) }],
-  }),
   'read more': ofCodec(messages.readMore, { read, number: 6 }),
   'read reply': ofCodec(messages.readReply, { read, isLast: true, frame: bytesOf(8, 9) }),
   'check request': ofCodec(messages.checkRequest, {
