@@ -4,7 +4,7 @@ import type { UsagePage } from '../src/api/index.ts';
 import { dayMs, hourMs, minuteMs, SeededRandom } from '../src/base/index.ts';
 import { defaultTenants, matchersOf } from '../src/model/index.ts';
 import { SystemClock } from '../src/node/index.ts';
-import { ReadNoter } from '../src/server/usage/index.ts';
+import { ReadNoter } from '../src/usage/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../src/wire/index.ts';
 import { type Ending, withEnding } from '../test/scrape/support.ts';
 import { startTimbala } from '../test/support/servers.ts';

@@ -23,7 +23,7 @@ import {
   type WorkerId,
 } from '../../scheduler/index.ts';
 import type { NodeGlobals } from '../global-settings.ts';
-import type { ReportOrder } from '../usage/index.ts';
+import type { ReportOrder } from '../../usage/index.ts';
 import { chooseEncoding } from './answer-encoder.ts';
 import { QueryBudget } from './budget.ts';
 import { QueryProgress } from './progress.ts';

@@ -6,7 +6,7 @@ import type { Permitted, Tenants } from '../../model/index.ts';
 import type { EvaluatedSteps, TimeRange } from '../../promql/index.ts';
 import type { MemoryLimit } from '../../scheduler/index.ts';
 import type { MetadataPage } from '../../storage/index.ts';
-import type { NotedRead, ReportOrder } from '../usage/index.ts';
+import type { NotedRead, ReportOrder } from '../../usage/index.ts';
 import type { ContentEncoding } from './answer-encoder.ts';
 import type { TypedQuery, TypedResult } from './typed-query.ts';
 

@@ -8,7 +8,7 @@ import { TestLog } from '../../../test/fixtures/server/node.ts';
 import { dayMs, secondMs, utf8Text } from '../../base/index.ts';
 import { Members } from '../../cluster/members/index.ts';
 import { StateFiles } from '../../storage/index.ts';
-import type { PlainRecord } from './plain-record.ts';
+import type { PlainRecord } from '../../usage/index.ts';
 import { UsageService, type UsageServiceOptions } from './service.ts';
 
 const goldenOf = (name: string): string =>

@@ -3,15 +3,11 @@ import { invalidParameter, overseenBy, Parameters, statusHandler, tenantsOf, typ
 import { dayMs, fallBackTo, hourMs, minuteMs, reportIfBug } from '../../base/index.ts';
 import { matchersOf, type PlainSelector, type Tenants } from '../../model/index.ts';
 import { type HttpRequest, onNextTick, type Timer } from '../../ports/index.ts';
+import { anyTenant, type NotedRead, ReadNoter, ruleReader, UsageRecord } from '../../usage/index.ts';
+import { RecordExchange, type RecordExchangeOptions, RecordFile, type RecordFileOptions } from '../../usage/index.ts';
+import { type ReportOrder, unreadDaysMin } from '../../usage/index.ts';
 import type { FeatureProblems, ListeningNode, NodeFeature } from '../feature.ts';
 import { type NodeRoute, route } from '../route.ts';
-import { unreadDaysMin } from './days.ts';
-import { ReadNoter, ruleReader } from './noter.ts';
-import { anyTenant } from './plain-record.ts';
-import { RecordExchange, type RecordExchangeOptions } from './record-exchange.ts';
-import { RecordFile, type RecordFileOptions } from './record-file.ts';
-import { type NotedRead, UsageRecord } from './record.ts';
-import type { ReportOrder } from './report.ts';
 
 /** A series is active for at least 20 minutes, so no metric comes and goes between two surveys. */
 const surveyGapMs = 10 * minuteMs;

@@ -1,7 +1,7 @@
 // What the record says of the metrics of one tenant. Patterns are tried on the names only here, so that they also cover metrics that came
 // after the read.
-import type { Check } from '../../base/index.ts';
-import { matchersOf, type PlainSelector } from '../../model/index.ts';
+import type { Check } from '../base/index.ts';
+import { matchersOf, type PlainSelector } from '../model/index.ts';
 import { type LossCause, type PlainReads, repeats, type SelectorRead } from './plain-record.ts';
 
 /** Of a tenant with fewer metrics, even a narrow pattern may match most. */

@@ -4,9 +4,9 @@
 // An age counts only *observed* days, on which all members recorded and agreed on the date. A read is never dated before such a day, even
 // by a clock that has gone back. If an entry must go that may matter, its day is *lost*, and ages count only the days after it. So
 // downtime, wrong clocks and the bounds can make a metric seem read, but never unread.
-import { kib, mib } from '../../base/index.ts';
-import { hasTenant, onlyTenant, type PlainSelector, type Tenants } from '../../model/index.ts';
-import type { ByMetric } from '../../storage/index.ts';
+import { kib, mib } from '../base/index.ts';
+import { hasTenant, onlyTenant, type PlainSelector, type Tenants } from '../model/index.ts';
+import type { ByMetric } from '../storage/index.ts';
 import { Arrivals } from './arrivals.ts';
 import { countAfter } from './days.ts';
 import { anyTenant, type LossCause, type PlainRecord, repeats } from './plain-record.ts';

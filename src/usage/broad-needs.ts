@@ -1,10 +1,10 @@
 // Finds the metrics that a broad read may need: those of which its selector finds a recent series. If that can't be found out, the read
 // may need any metric.
-import { reportIfBug, secondMs } from '../../base/index.ts';
-import { tenantLabel } from '../../model/index.ts';
-import type { Clock } from '../../ports/index.ts';
-import type { LabelRequest } from '../../promql/index.ts';
-import { parseSelector } from '../../promql/parse/index.ts';
+import { reportIfBug, secondMs } from '../base/index.ts';
+import { tenantLabel } from '../model/index.ts';
+import type { Clock } from '../ports/index.ts';
+import type { LabelRequest } from '../promql/index.ts';
+import { parseSelector } from '../promql/parse/index.ts';
 import type { KnownBroadRead } from './last-reads.ts';
 
 /** For all selectors of a report together. */

@@ -1,9 +1,9 @@
 // The answer of /api/v1/status/usage. A query worker makes it, because it reads parts, and tries every pattern on every name.
-import type { BroadRead, MetricUsage, TenantUsage, UsageCosts, UsagePage } from '../../api/index.ts';
-import { type Check, dayMs } from '../../base/index.ts';
-import { compareUtf8, defaultTenant, hasTenant, type Tenants } from '../../model/index.ts';
-import type { Clock } from '../../ports/index.ts';
-import type { ByMetric, DailyBytes } from '../../storage/index.ts';
+import type { BroadRead, MetricUsage, TenantUsage, UsageCosts, UsagePage } from '../api/index.ts';
+import { type Check, dayMs } from '../base/index.ts';
+import { compareUtf8, defaultTenant, hasTenant, type Tenants } from '../model/index.ts';
+import type { Clock } from '../ports/index.ts';
+import type { ByMetric, DailyBytes } from '../storage/index.ts';
 import { BroadNeeds, type FindMetrics } from './broad-needs.ts';
 import { countAfter, unreadDaysMin } from './days.ts';
 import { type KnownBroadRead, lastReadsOf } from './last-reads.ts';

@@ -2,11 +2,11 @@
 //
 // A member tells the others of each new read at once, so it takes none along when it leaves or loses its disk. Members also fetch whole
 // records, which brings them what they have missed. If a member may have had reads that nobody was told, observation begins again.
-import { dayMs, fallBackTo, reportIfBug, secondMs } from '../../base/index.ts';
-import { type Members, type Roster, struct, text } from '../../cluster/members/index.ts';
-import type { Tenants } from '../../model/index.ts';
-import type { Clock, Timer } from '../../ports/index.ts';
-import type { ByMetric } from '../../storage/index.ts';
+import { dayMs, fallBackTo, reportIfBug, secondMs } from '../base/index.ts';
+import { type Members, type Roster, struct, text } from '../cluster/members/index.ts';
+import type { Tenants } from '../model/index.ts';
+import type { Clock, Timer } from '../ports/index.ts';
+import type { ByMetric } from '../storage/index.ts';
 import { anyTenant, type Entries, type PlainRecord } from './plain-record.ts';
 import { type NotedRead, UsageRecord } from './record.ts';
 

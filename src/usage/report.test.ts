@@ -1,12 +1,12 @@
 // From selectors to the report, through the noter and the record. The parts are given as tables.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SimClock } from '../../../sim/clock.ts';
-import type { UsagePage } from '../../api/index.ts';
-import { dayMs, SeededRandom, TimbalaError } from '../../base/index.ts';
-import { Labels, matchersOf, type PlainSelector, type Tenants } from '../../model/index.ts';
-import type { LabelRequest } from '../../promql/index.ts';
-import type { ByMetric } from '../../storage/index.ts';
+import { SimClock } from '../../sim/clock.ts';
+import type { UsagePage } from '../api/index.ts';
+import { dayMs, SeededRandom, TimbalaError } from '../base/index.ts';
+import { Labels, matchersOf, type PlainSelector, type Tenants } from '../model/index.ts';
+import type { LabelRequest } from '../promql/index.ts';
+import type { ByMetric } from '../storage/index.ts';
 import { ReadNoter, ruleReader } from './noter.ts';
 import type { PlainRecord } from './plain-record.ts';
 import { type NotedRead, UsageRecord } from './record.ts';

@@ -1,8 +1,8 @@
 // Turns selectors into notes for the record. It tells only what is new to it today, so a repeated query costs a lookup.
-import { dayMs, kib } from '../../base/index.ts';
-import { Matcher, metricNameLabel, type Tenants, tenantsText } from '../../model/index.ts';
-import type { Clock } from '../../ports/index.ts';
-import type { ReadListener } from '../../promql/index.ts';
+import { dayMs, kib } from '../base/index.ts';
+import { Matcher, metricNameLabel, type Tenants, tenantsText } from '../model/index.ts';
+import type { Clock } from '../ports/index.ts';
+import type { ReadListener } from '../promql/index.ts';
 import { isRecordable, type NotedRead } from './record.ts';
 
 /** In the place of a user's name. */

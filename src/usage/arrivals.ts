@@ -2,8 +2,8 @@
 // them.
 //
 // A metric without an entry is never unread, and arrives when it is next seen. So it is always safe to forget an entry or to refuse one.
-import { mib } from '../../base/index.ts';
-import { hasTenant, type Tenants } from '../../model/index.ts';
+import { mib } from '../base/index.ts';
+import { hasTenant, type Tenants } from '../model/index.ts';
 import { type Entries, jsonBytesOf, type Stay } from './plain-record.ts';
 
 /** Enough for about 150,000 metrics. */

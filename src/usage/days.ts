@@ -1,5 +1,5 @@
 // How the usage report counts time.
-import { countUpTo } from '../../base/index.ts';
+import { countUpTo } from '../base/index.ts';
 
 /** Five weeks: a monthly reader has come by then, even if it waits for a working day. */
 export const unreadDaysMin = 35;

@@ -1,7 +1,7 @@
 // Keeps the record of reads in its state file. The record is only advice, so no failure here stops a start, a query or a write.
-import { errorMessage, reportIfBug, secondMs, utf8Text } from '../../base/index.ts';
-import type { Clock, Disk, Log, Timer } from '../../ports/index.ts';
-import { stateFiles, StateFiles } from '../../storage/index.ts';
+import { errorMessage, reportIfBug, secondMs, utf8Text } from '../base/index.ts';
+import type { Clock, Disk, Log, Timer } from '../ports/index.ts';
+import { stateFiles, StateFiles } from '../storage/index.ts';
 import { anyTenant, type PlainRecord } from './plain-record.ts';
 import type { UsageRecord } from './record.ts';
 

@@ -1,6 +1,6 @@
 // What the readers of one tenant have asked for. Each table keeps the latest day of an entry. An entry that must go leaves its day behind,
 // in `lostDay` or in `cutDay`, so nothing is forgotten in silence.
-import { mib } from '../../base/index.ts';
+import { mib } from '../base/index.ts';
 import { unreadDaysMin } from './days.ts';
 import { jsonBytesOf, type LossCause, type PlainReads, repeats, type SelectorRead } from './plain-record.ts';
 
