@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { editDistance } from './edit-distance.ts';
+import { nearName } from './edit-distance.ts';
 
-test('edit distance', () => {
-  assert.equal(editDistance('kitten', 'sitting'), 3);
-  assert.equal(editDistance('', 'abc'), 3);
+test('a name is suggested only if it is near', () => {
+  const suggested = ['improt', 'exp', 'backup'].map((typed) => nearName(typed, ['import', 'export']));
+  assert.deepEqual(suggested, ['import', 'export', undefined]);
 });

@@ -3,12 +3,12 @@
 //
 // Status pages quote selectors, labels, and errors of files and other servers. So texts are kept by a list of their fields: that of
 // a new field stays out until it is added here.
+import { createTar } from 'nanotar';
 import { errorMessage, secondMs, TimbalaError } from '../base/index.ts';
 import { writeTextFile } from '../node/index.ts';
 import { answerFailure, type AskedNode, errorIn, failureText, nodeAt, tooOld, tryNode } from './asked-node.ts';
 import type { ProgressPorts } from './progress.ts';
 import type { ReportCommand } from './report-arguments.ts';
-import { tarChunks } from './tar.ts';
 
 const patienceMs = 30 * secondMs;
 const leftOut = '(left out)';
@@ -125,6 +125,7 @@ export async function runReportCommand(command: ReportCommand, ports: ReportPort
   // Without the reasons, which may quote a proxy.
   if (failures.size > 0) files.set(`${name}/missing.txt`, Buffer.from(`${[...failures.keys()].join('\n')}\n`));
   const output = command.output ?? `${name}.tar.gz`;
-  await writeTextFile(tarChunks(files, startMs), output);
+  const entries = Array.from(files, ([path, data]) => ({ name: path, data }));
+  await writeTextFile([createTar(entries, { attrs: { mtime: startMs, mode: '644', uid: 0, gid: 0 } })], output);
   ports.print(`${output}\n`);
 }

@@ -14,7 +14,6 @@ export {
 export type { SendWrite } from './requests.ts';
 export type { Sending } from './series-sender.ts';
 export { directorySource, type ImportSource } from './source.ts';
-export { letterCases } from './text/csv-header.ts';
 export { type ImportedText, importText, textFormatNames, type TextReading } from './text/import-text.ts';
 export { decimalSigns } from './text/decimals.ts';
 export { escapeStyles, type TextFinding, timeOf, timeUnits } from '../wire/text/index.ts';

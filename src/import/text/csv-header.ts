@@ -6,13 +6,11 @@ import { inQuotes, shortened, TextProblem, type TextSource, type TimeReading } f
 import { RowSplitter } from './csv-rows.ts';
 import type { DecimalSign } from './decimals.ts';
 
-export const letterCases = ['keep', 'lower'] as const;
-
 /** Options for what the file itself does not say. */
 export interface CsvReading extends TimeReading {
   readonly decimal?: DecimalSign | undefined;
   /** How to treat capital letters in names of labels. */
-  readonly letterCase?: (typeof letterCases)[number] | undefined;
+  readonly letterCase?: 'keep' | 'lower' | undefined;
   readonly timeColumn?: string | undefined;
   readonly valueColumn?: string | undefined;
   readonly metricColumn?: string | undefined;

@@ -241,9 +241,9 @@ const ofColumns: TestFile = { ...named, reading: { columnLabel: 'a' } };
 const row = (time: string, value = '1'): string => `time;value;metric\n${time};${value};up`;
 const refused: readonly (readonly [string | Uint8Array, RegExp, TestFile?])[] = [
   ['', /^TEXT_INVALID: file, line 1: the file is empty/],
-  [Buffer.from(openMetrics, 'latin1'), /line 3: the text is not UTF-8.*--encoding=windows-1252.*Zürich/],
+  [Buffer.from(openMetrics, 'latin1'), /line 3: the text is not UTF-8.*--encoding=windows-1252/],
   [gzipSync(openMetrics.repeat(99)).subarray(0, 90), /the rest of the gzip file cannot be unpacked: it ends too early/],
-  ['PK\u0003\u0004', /line 1: the file is a ZIP file.*unzip -p FILE \| timbala import -/],
+  ['PK\u0003\u0004', /line 1: the file is compressed, but not with gzip/],
   ['up 1\n', /line 1: the sample has no time/],
   ['up 1 1704067200.0\nup one 1704067200.0\n', /line 2: the value "one" is not a number/],
   ['up 0x1F 1704067200.0\n', /line 1: the value "0x1F" is not a number/],

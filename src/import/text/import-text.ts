@@ -10,7 +10,6 @@ import {
   TextSource,
 } from '../../wire/text/index.ts';
 import { type SendWrite, WriteRequests } from '../requests.ts';
-import { readCsv } from './csv.ts';
 import type { CsvReading } from './csv-header.ts';
 import { readJson } from './json.ts';
 import { unpacked } from './unpack.ts';
@@ -22,6 +21,8 @@ const endings = {
   csv: ['csv', 'tsv', 'tab'],
 } as const;
 
+// Every node loads this file for the options of commands, and should not load the parser of CSV with it.
+const readCsv: typeof import('./csv.ts').readCsv = async (...given) => (await import('./csv.ts')).readCsv(...given);
 const readers = { openmetrics: readOpenMetrics, jsonl: readJson, csv: readCsv };
 
 export type TextFormatName = keyof typeof readers;

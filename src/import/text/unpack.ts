@@ -1,4 +1,4 @@
-// Unpacks a file that is compressed with gzip, and names other kinds of compression.
+// Unpacks a file that is compressed with gzip, and refuses other kinds of compression.
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { errorMessage, kib } from '../../base/index.ts';
@@ -8,13 +8,8 @@ import { TextProblem } from '../../wire/text/index.ts';
 const headBytes = kib;
 const unpackedBytes = 256 * kib;
 
-/** Compressed files that are not supported, with a command that unpacks them to standard output. */
-const otherPacked: readonly (readonly [start: readonly number[], name: string, command: string])[] = [
-  [[0x50, 0x4b, 3, 4], 'a ZIP file (or a workbook of a spreadsheet: save it as CSV)', 'unzip -p'],
-  [[0x28, 0xb5, 0x2f, 0xfd], 'packed with zstd', 'zstd -dc'],
-  [[0xfd, 0x37, 0x7a, 0x58], 'packed with xz', 'xz -dc'],
-  [[0x42, 0x5a, 0x68], 'packed with bzip2', 'bzip2 -dc'],
-];
+/** The signatures of ZIP, zstd, xz and bzip2, in hexadecimal. */
+const otherPacked = /^(?:504b0304|28b52ffd|fd377a58|425a68)/;
 
 /** The file may consist of several gzip files. Throws TextProblem. */
 export async function* unpacked(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
@@ -22,8 +17,9 @@ export async function* unpacked(chunks: AsyncIterable<Uint8Array>): AsyncGenerat
   const first = await whole.next();
   if (first.done) return;
   const head = first.value;
-  const other = otherPacked.find(([start]) => start.every((byte, i) => head[i] === byte));
-  if (other) throw new TextProblem(`the file is ${other[1]}. Unpack it: ${other[2]} FILE | timbala import -`);
+  if (otherPacked.test(Buffer.from(head.subarray(0, 4)).toString('hex'))) {
+    throw new TextProblem('the file is compressed, but not with gzip. Unpack it. If it is a workbook, save it as CSV');
+  }
   async function* all(): AsyncGenerator<Uint8Array> {
     yield head;
     yield* whole;

@@ -1,7 +1,6 @@
 // Reads a text of any size piece by piece. It decodes UTF-8, UTF-16 or the encoding in `encoding`, and ends all lines
 // with a line feed; a carriage return before it stays. It does not guess encodings: a text that is not UTF-8 and has no
 // byte-order mark needs the option.
-import { isUtf8 } from 'node:buffer';
 import { TextDecoder } from 'node:util';
 import { mib } from '../../base/index.ts';
 import { TextProblem } from './problem.ts';
@@ -110,7 +109,7 @@ export class TextSource {
     try {
       return decoder.decode(chunk, { stream });
     } catch {
-      this.line += countLines(this.text, this.at);
+      this.line += countLines(this.text.slice(this.at));
       throw this.#badBytes(decoder.encoding, chunk);
     }
   }
@@ -119,30 +118,17 @@ export class TextSource {
   #badBytes(encoding: string, chunk: Uint8Array): TextProblem {
     if (chunk.length === 0) return new TextProblem('the text is cut off in the middle of a character');
     if (encoding !== 'utf-8') return new TextProblem(`the text is not ${encoding}`, 'name its encoding by --encoding');
-    // Skips the end of a character that began in the previous chunk.
-    let start = 0;
-    while (start < 3 && ((chunk[start] ?? 0) & 0xc0) === 0x80) start++;
-    let end = chunk.indexOf(10, start);
-    while (end >= 0 && isUtf8(chunk.subarray(start, end))) {
-      this.line++;
-      start = end + 1;
-      end = chunk.indexOf(10, start);
-    }
-    const line = chunk.subarray(start, end < 0 ? undefined : end);
-    const bad = new TextDecoder().decode(line).indexOf('\ufffd');
-    const shown = new TextDecoder('windows-1252').decode(line).slice(Math.max(0, bad - 20), bad + 20);
+    // The chunk may begin with the rest of a character that began in the previous chunk.
+    const text = new TextDecoder().decode(chunk).replace(/^\ufffd{1,3}/, '');
+    this.line += countLines(text.slice(0, Math.max(0, text.indexOf('\ufffd'))));
     return new TextProblem(
       'the text is not UTF-8',
-      `name its encoding: with --encoding=windows-1252, which Windows uses in Western Europe, the line has ${JSON.stringify(shown)}`,
+      'name its encoding, such as --encoding=windows-1252 for Windows in Western Europe',
     );
   }
 }
 
-function countLines(text: string, from: number): number {
-  let count = 0;
-  for (let at = text.indexOf('\n', from); at >= 0; at = text.indexOf('\n', at + 1)) count++;
-  return count;
-}
+const countLines = (text: string): number => text.split('\n').length - 1;
 
 function decoderOf(encoding: string): TextDecoder {
   try {
