@@ -73,6 +73,7 @@ export const importTable = {
   cli: {
     modules: [
       'base',
+      'ports',
       'model',
       'wasm',
       'promql',
@@ -87,7 +88,7 @@ export const importTable = {
       'node',
       'server',
     ],
-    types: ['ports'],
+    types: [],
     // A worker must not load the rest of the server.
     files: ['src/server/roles.ts'],
   },

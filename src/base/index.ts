@@ -1,4 +1,4 @@
-export { concatenated, countUpTo } from './arrays.ts';
+export { areEqualArrays, concatenated, countUpTo, firstNotBefore, lowerBound } from './arrays.ts';
 export { assert, AssertionFailure, present, unreachable } from './assert.ts';
 export { discard, discardIfLarge, discardUnlessPooled, isLarge } from './buffers.ts';
 export { failTestUnlessPlanted, fallBackTo, isBug, onBug, reportIfBug, settleAll } from './bugs.ts';
@@ -28,5 +28,5 @@ export { SeededRandom } from './random.ts';
 export { checked, runWithoutPause, uncounted, type Steps } from './steps.ts';
 export { type Attributes, Span, Trace } from './trace.ts';
 export { proxyUrlForm, proxyUrlOf, withoutPassword } from './urls.ts';
-export { dayMs, gib, hourMs, kib, mib, minuteMs, retentionText, secondMs, sizeText, weekMs, yearMs } from './units.ts';
+export * from './units.ts';
 export { remembering } from './remembering.ts';

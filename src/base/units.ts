@@ -1,4 +1,4 @@
-// Named units, so that limits and intervals are easy to read.
+// Named units, so that limits and intervals are easy to read, and sizes and times as messages show them.
 export const kib = 1024;
 export const mib = 1024 * kib;
 export const gib = 1024 * mib;
@@ -21,3 +21,14 @@ export function sizeText(sizeBytes: number): string {
   const number = sizeBytes / 1024 ** power;
   return `${power > 0 && number < 100 ? number.toFixed(1) : Math.round(number)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`;
 }
+
+export function durationText(durationMs: number): string {
+  if (durationMs < 1.5 * minuteMs) return `${Math.max(1, Math.round(durationMs / secondMs))} s`;
+  if (durationMs < 1.5 * hourMs) return `${Math.round(durationMs / minuteMs)} min`;
+  return `${Math.round(durationMs / hourMs)} h`;
+}
+
+/** In UTC, such as 2024-01-31T12:00:00Z. A time that a Date cannot hold is shown as a number. */
+export const timeText = (timeMs: number): string => new Date(timeMs).toJSON()?.replace(/\.\d+/, '') ?? `${timeMs} ms`;
+export const minuteText = (timeMs: number): string => timeText(timeMs).replace(/:\d\dZ/, 'Z');
+export const dayText = (timeMs: number): string => timeText(timeMs).replace(/T.*/, '');

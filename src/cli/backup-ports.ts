@@ -1,5 +1,6 @@
 // What the commands of backups use of the machine, and how they reach the origins that an operator names.
 import { type BackupList, type Destination, openBackup, type SpanOrigin, type ScratchPorts } from '../backup/index.ts';
+import { dayText } from '../base/index.ts';
 import type { OpenObjectStore, Random } from '../ports/index.ts';
 import type { ProgressPorts } from './progress.ts';
 import type { NamedOrigin } from './backup-arguments.ts';
@@ -34,6 +35,6 @@ export async function openOrigin(named: NamedOrigin, ports: BackupPorts): Promis
 }
 
 export function shortenedText({ name, retainedFromMs }: BackupList, fullerName: string): string {
-  const day = new Date(retainedFromMs).toISOString().slice(0, 10);
+  const day = dayText(retainedFromMs);
   return `Backup ${name} lacks the samples before ${day}, because --retention has hidden them. Backup ${fullerName} has them.`;
 }

@@ -1,6 +1,6 @@
 // `timbala bucket …`: asks a running node for the stores in its bucket, and has a lost one removed.
 import type { ListedStore, RemovedStore } from '../server/index.ts';
-import { sizeText } from '../base/index.ts';
+import { minuteText, sizeText } from '../base/index.ts';
 import { askApi } from './ask-api.ts';
 import { nodeAt } from './asked-node.ts';
 import type { BucketCommand } from './bucket-arguments.ts';
@@ -36,7 +36,7 @@ function tableOf(stores: readonly ListedStore[]): string {
     // Anyone who may write to the bucket can choose this text.
     node.replaceAll(/\p{Cc}/gu, ' '),
     isOwn ? 'this node' : isGivenUp ? 'given up' : isMember ? 'member' : 'not in this cluster',
-    `${new Date(startedMs).toISOString().slice(0, 16)}Z`,
+    minuteText(startedMs),
     sizeText(sizeBytes),
     neededBytes > 0 ? sizeText(neededBytes) : '-',
   ]);

@@ -2,7 +2,7 @@
 import { minuteMs, present, secondMs, TimbalaError } from '../base/index.ts';
 import type { ExportNode } from '../export/index.ts';
 import type { OutgoingRequest } from '../node/index.ts';
-import type { Clock } from '../ports/index.ts';
+import { type Clock, sleep } from '../ports/index.ts';
 import {
   answerFailure,
   type AskedNode,
@@ -53,7 +53,7 @@ export function exportNodeAt(node: AskedNode, { clock, isPartial, warn }: Export
         failure = connectionFailure(cause);
       }
       if (!hasGivenSamples || clock.monotonicMs() > endMs) throw refused(failure);
-      await new Promise<void>((resolve) => clock.setTimer(retryAfterMs, resolve));
+      await sleep(clock, retryAfterMs);
     }
   };
   const refused = (failure: RequestFailure): TimbalaError =>

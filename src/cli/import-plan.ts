@@ -1,5 +1,5 @@
 // The plan of `timbala import DIRECTORY` as text: sources, times, labels, what is left out, and what is assumed.
-import { minuteMs } from '../base/index.ts';
+import { minuteMs, timeText } from '../base/index.ts';
 import {
   type Assumptions,
   type ImportPlan,
@@ -12,12 +12,6 @@ import { count } from './progress.ts';
 
 /** A bucket may have thousands of blocks that are left out for the same harmless reason. */
 const namedMax = 5;
-
-/** In UTC. */
-export function timeText(timeMs: number): string {
-  const date = new Date(timeMs);
-  return Number.isNaN(date.getTime()) ? `${timeMs} ms` : date.toISOString().replace(/\.\d+Z$/, 'Z');
-}
 
 export const inFolder = (folder: string): string => (folder === '' ? '' : ` in ${folder}`);
 

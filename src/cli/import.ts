@@ -1,7 +1,7 @@
 // `timbala import DIRECTORY|s3://…`: sends the samples of a Prometheus, or of a bucket of Thanos or Mimir, to a running node.
 // The command succeeds only if the node has stored every sample that the source shows. It goes on after damage, and
 // names all that is missing at its end.
-import { errorMessage, TimbalaError } from '../base/index.ts';
+import { errorMessage, TimbalaError, timeText } from '../base/index.ts';
 import {
   HeadFiles,
   importBlock,
@@ -18,7 +18,7 @@ import {
 import { askApi } from './ask-api.ts';
 import { type AskedNode, nodeAt } from './asked-node.ts';
 import type { ImportCommand } from './import-arguments.ts';
-import { assumptionsText, inFolder, planText, timeText } from './import-plan.ts';
+import { assumptionsText, inFolder, planText } from './import-plan.ts';
 import { count, Progress, type ProgressPorts, type ProgressState } from './progress.ts';
 import { tenantNode } from './tenant-node.ts';
 import { Unstored } from './unstored.ts';

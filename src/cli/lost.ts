@@ -1,6 +1,6 @@
 // `timbala lost …`: shows the parts that a node or cluster can't read, and has them given up.
 import type { LostPart, RunningStore } from '../backup/index.ts';
-import { TimbalaError } from '../base/index.ts';
+import { minuteText, TimbalaError } from '../base/index.ts';
 import { type ConfirmPorts, demandYes } from './confirm.ts';
 import type { LostCommand } from './lost-arguments.ts';
 import { count } from './progress.ts';
@@ -40,12 +40,11 @@ export async function runLostCommand(
 }
 
 function tableOf(parts: readonly LostPart[]): string {
-  const time = (timeMs: number): string => `${new Date(timeMs).toISOString().slice(0, 16)}Z`;
   const rows = parts.map(({ member, id, minTimeMs, maxTimeMs, samplesCount, cause }) => [
     member,
     String(id),
-    time(minTimeMs),
-    time(maxTimeMs),
+    minuteText(minTimeMs),
+    minuteText(maxTimeMs),
     samplesCount.toLocaleString('en'),
     states[cause],
   ]);

@@ -1,6 +1,6 @@
 // Shows the progress of a command: on a terminal as one line with a bar and the remaining time, otherwise as a line now
 // and then.
-import { minuteMs, secondMs } from '../base/index.ts';
+import { durationText, secondMs } from '../base/index.ts';
 import type { Clock } from '../ports/index.ts';
 
 const redrawMs = secondMs / 4;
@@ -70,13 +70,6 @@ function barOf(share: number | undefined): string {
   if (share === undefined) return '';
   const done = Math.floor(barCharacters * Math.min(1, share));
   return `[${'#'.repeat(done)}${'-'.repeat(barCharacters - done)}] `;
-}
-
-function durationText(durationMs: number): string {
-  const seconds = Math.ceil(durationMs / secondMs);
-  if (seconds <= 90) return `${seconds} s`;
-  const minutes = Math.ceil(durationMs / minuteMs);
-  return minutes <= 90 ? `${minutes} min` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
 }
 
 export const count = (number: number, what: string): string =>

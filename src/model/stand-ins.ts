@@ -2,7 +2,7 @@
 // for one histogram, or for all exemplars at its timestamp. Its value is made from their count and a checksum of their
 // canonical bytes. The bytes themselves are stored and sent beside the samples.
 import { crc32 } from 'node:zlib';
-import { reportIfBug } from '../base/index.ts';
+import { firstNotBefore, reportIfBug } from '../base/index.ts';
 import { areExemplars, encodedExemplarsCount } from './exemplars.ts';
 import { decodeHistogram, encodedCount, encodeHistogram } from './histogram-bytes.ts';
 
@@ -101,13 +101,7 @@ export class SampleBodies {
     const isBefore = (at: number): boolean => (bodies[at] as Body).timestampMs < timestampMs;
     const next = this.#next;
     if (next > 0 && next < bodies.length && isBefore(next - 1) && !isBefore(next)) return next;
-    let low = 0;
-    for (let high = bodies.length; low < high;) {
-      const middle = (low + high) >>> 1;
-      if (isBefore(middle)) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return firstNotBefore(0, bodies.length, isBefore);
   }
 }
 

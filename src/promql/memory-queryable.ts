@@ -1,5 +1,6 @@
 // A Queryable in memory, for tests of rules and of the engine, and benchmarks. Each series has its samples in time order. A second sample
 // at the same timestamp replaces the first. A series may have floats and histograms, but not at the same timestamp.
+import { lowerBound } from '../base/index.ts';
 import {
   type HistogramSamples,
   isStaleMarker,
@@ -10,7 +11,6 @@ import {
   staleMarkerHigh,
   staleMarkerLow,
 } from '../model/index.ts';
-import { indexFrom } from './functions/neighbours.ts';
 import type {
   LabelRequest,
   Queryable,
@@ -157,8 +157,8 @@ function selected(series: StoredSeries, key: object, startMs: number, endMs: num
       const { timestampsMs, values, histograms } = series;
       const fromMs = Math.max(range?.startMs ?? startMs, startMs);
       const toMs = Math.min(range?.endMs ?? endMs, endMs);
-      const first = indexFrom(timestampsMs, fromMs);
-      const end = indexFrom(timestampsMs, toMs + 1);
+      const first = lowerBound(timestampsMs, fromMs);
+      const end = lowerBound(timestampsMs, toMs + 1);
       into.clear();
       into.reserve(end - first);
       into.timestampsMs.set(timestampsMs.subarray(first, end));

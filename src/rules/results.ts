@@ -1,6 +1,7 @@
 // What a rule makes of the result of its expression: recorded samples, or sightings of alerts. Errors have Prometheus's texts.
 import { minuteMs, TimbalaError } from '../base/index.ts';
 import { Labels, LabelsSet, metricNameLabel } from '../model/index.ts';
+import { sleep } from '../ports/index.ts';
 import type { Sighting } from './alerts.ts';
 import type { ResultAdmission, RuleSample } from './contracts.ts';
 import type { AlertingRule, RecordingRule, RuleGroup } from './definitions.ts';
@@ -56,7 +57,7 @@ export async function sighted(
   let pausedMs = startedMs;
   const mayGoOn = async (): Promise<boolean> => {
     if (clock.monotonicMs() - pausedMs > turnMs) {
-      await new Promise<void>((resolve) => clock.setTimer(0, resolve));
+      await sleep(clock, 0);
       pausedMs = clock.monotonicMs();
     }
     if (pausedMs - startedMs > templatesMsMax) refusal ??= tooSlow(rule, found.length);

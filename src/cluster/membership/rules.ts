@@ -2,6 +2,7 @@
 // - News with a higher incarnation wins. Only the member itself raises its incarnation, for example to refute its death.
 // - With the same incarnation, `dead` wins over `suspect`, and `suspect` over `alive`.
 // - A node passes on only news that has changed what it knows. So news stops spreading when all nodes have it.
+import { areEqualArrays } from '../../base/index.ts';
 import { hostOf, addressText, networkAddressOf } from './address.ts';
 import type { Accusation, Alive, NodeReport, WireAddress } from './messages.ts';
 import { addressesMax, isGone, type TrackedMember, membersMax, nodeStateNames, spokenVersion } from './state.ts';
@@ -14,12 +15,9 @@ export function changeAwareness(turn: Turn, delta: number): void {
   state.awareness = Math.min(Math.max(0, state.awareness + delta), state.timing.awarenessMax - 1);
 }
 
-const sameBytes = (a: Uint8Array, b: Uint8Array): boolean =>
-  a.length === b.length && a.every((byte, i) => byte === b[i]);
-
 /** Compares the text as well, because an IPv4 address may have 4 or 16 bytes. */
 const sameAddress = (a: WireAddress, b: WireAddress): boolean =>
-  a.port === b.port && (sameBytes(a.ip, b.ip) || hostOf(a.ip) === hostOf(b.ip));
+  a.port === b.port && (areEqualArrays(a.ip, b.ip) || hostOf(a.ip) === hostOf(b.ip));
 
 /** Tells all members that this node is alive, with a higher incarnation than the one that other nodes have. */
 function refute(turn: Turn, incarnation: number): void {
@@ -120,7 +118,7 @@ function copyOf(about: About): Pick<TrackedMember, 'address' | 'metadata' | 'ver
 function reviveMember(turn: Turn, member: TrackedMember, about: About): void {
   const { state, nowMs } = turn;
   const before = member.state;
-  const isUpdated = !sameBytes(member.metadata, about.metadata) || !sameAddress(member.address, about.address);
+  const isUpdated = !areEqualArrays(member.metadata, about.metadata) || !sameAddress(member.address, about.address);
   state.suspicions.delete(member.name);
   Object.assign(member, copyOf(about));
   if (before !== 'alive') {
@@ -153,7 +151,7 @@ function learnOfOurselves(turn: Turn, about: About): void {
     return;
   }
   if (about.incarnation < self.incarnation) return;
-  const isSame = sameBytes(about.metadata, self.metadata) && sameBytes(about.versions, self.versions);
+  const isSame = areEqualArrays(about.metadata, self.metadata) && areEqualArrays(about.versions, self.versions);
   if (about.incarnation > self.incarnation || !isSame) refute(turn, about.incarnation);
 }
 

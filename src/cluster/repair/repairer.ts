@@ -6,7 +6,7 @@
 // One owner gets questions about one batch at a time.
 import type { Digest, Extent } from '../../model/index.ts';
 import { errorMessage, hasCode, isInterruption, reportIfBug, windowMs } from '../../base/index.ts';
-import { onNextTick, type Timer } from '../../ports/index.ts';
+import { onNextTick, type Timer, waitAtMost } from '../../ports/index.ts';
 import { allFingerprints, digestsMax, type NodeName, type Scope, windowStartOf } from '../contracts.ts';
 import type { OwnerToken } from '../decisions.ts';
 import type { ScopedMark } from '../marks/index.ts';
@@ -219,10 +219,7 @@ export class Repairer {
     const left = new Set(shares);
     const all = Promise.all(shares.map((share) => share.done.then(() => left.delete(share))));
     for (;;) {
-      const patience = Promise.withResolvers<void>();
-      const timer = state.clock.setTimer(timing.repairPatienceMs, patience.resolve);
-      await Promise.race([all, patience.promise]);
-      timer.cancel();
+      await waitAtMost(state.clock, timing.repairPatienceMs, all);
       const sinceMs = state.clock.monotonicMs() - timing.repairPatienceMs;
       if ([...left].every(({ session }) => session.heardMs <= sinceMs)) return left;
     }

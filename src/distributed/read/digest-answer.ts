@@ -1,9 +1,9 @@
 // Computes the digests of this node's split of a comparison (slice-digests.ts).
-import { holdsPartition } from '../../base/index.ts';
+import { holdsPartition, lowerBound } from '../../base/index.ts';
 import { fingerprintsOf, type ReadSegment, SampleBuffer } from '../../model/index.ts';
 import type { ReadControl, Reader, ReadSession } from '../../storage/index.ts';
 import { fingerprintWords, partitionAt } from './fingerprints.ts';
-import { firstAtLeast, SegmentRanges } from './segment-ranges.ts';
+import { SegmentRanges } from './segment-ranges.ts';
 import { encodeSlices, type Slice, slicesOf } from './slice-digests.ts';
 import type { WantedDigests } from './wanted.ts';
 
@@ -61,7 +61,7 @@ type Columns = Pick<SampleBuffer, 'timestampsMs' | 'values' | 'count'>;
 /** Undefined if there are none. */
 function samplesIn({ fromMs, toMs }: Slice, samples: SampleBuffer): Columns | undefined {
   const { timestampsMs, values, count } = samples;
-  const [from, to] = [firstAtLeast(timestampsMs, fromMs, count), firstAtLeast(timestampsMs, toMs + 1, count)];
+  const [from, to] = [lowerBound(timestampsMs, fromMs, 0, count), lowerBound(timestampsMs, toMs + 1, 0, count)];
   if (from === to) return undefined;
   if (to - from === count) return samples;
   return { timestampsMs: timestampsMs.subarray(from, to), values: values.subarray(from, to), count: to - from };

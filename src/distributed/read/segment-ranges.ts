@@ -1,5 +1,5 @@
 // The times that a read takes from one node, for each partition.
-import { partitionsBytes, holdsPartition } from '../../base/index.ts';
+import { holdsPartition, lowerBound, partitionsBytes } from '../../base/index.ts';
 import type { ReadSegment, SampleBuffer } from '../../model/index.ts';
 import type { TimeRange } from '../../promql/index.ts';
 import type { ReadControl, ReadRequest, ReadSession } from '../../storage/index.ts';
@@ -91,8 +91,8 @@ export function keepRanges(samples: SampleBuffer, ranges: readonly TimeRange[]):
     return;
   let kept = 0;
   for (const { startMs, endMs } of ranges) {
-    const from = firstAtLeast(timestampsMs, startMs, count);
-    const to = firstAtLeast(timestampsMs, endMs + 1, count);
+    const from = lowerBound(timestampsMs, startMs, 0, count);
+    const to = lowerBound(timestampsMs, endMs + 1, 0, count);
     // copyWithin keeps the bits of a value. An assignment through a number may change those of a NaN.
     timestampsMs.copyWithin(kept, from, to);
     values.copyWithin(kept, from, to);
@@ -101,16 +101,4 @@ export function keepRanges(samples: SampleBuffer, ranges: readonly TimeRange[]):
   if (kept === count) return;
   samples.count = kept;
   samples.timestampsKey = undefined;
-}
-
-/** Index of the first timestamp that is not before `timeMs`, or `count`. The timestamps are ascending. */
-export function firstAtLeast(timestampsMs: Float64Array, timeMs: number, count: number): number {
-  let low = 0;
-  let high = count;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((timestampsMs[middle] as number) < timeMs) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

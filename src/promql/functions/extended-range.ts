@@ -4,7 +4,7 @@
 // upstream).
 import type { SelectorExtension } from '../parse/ast.ts';
 import { durationSeconds } from '../numbers/index.ts';
-import type { RangeFunction, RangeWindow } from './range-window.ts';
+import { absent, type RangeFunction, type RangeWindow } from './range-window.ts';
 import { increaseOfStarted } from './extended-starts.ts';
 import { firstAfter, interpolate } from './neighbours.ts';
 import { changes, resets } from './rate.ts';
@@ -79,11 +79,6 @@ function changeOver({ lookbackDeltaMs, isSmoothed, isCounter, isRate }: ChangeOp
     const increase = isCounter ? change + lostInResets(range, window.values) : change;
     return isRate ? increase / durationSeconds(endMs - startMs) : increase;
   };
-}
-
-function absent(window: RangeWindow): number {
-  window.absent = true;
-  return 0;
 }
 
 /** The sum of the values before each reset. */

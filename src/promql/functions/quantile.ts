@@ -1,4 +1,5 @@
 // Quantiles of samples and of classic histograms (series of cumulative buckets with the label `le`).
+import { firstNotBefore } from '../../base/index.ts';
 
 /** The φ-quantile by linear interpolation between neighbours. Sorts the values in place, with NaN first. */
 export function quantileOf(quantile: number, values: Float64Array): number {
@@ -139,7 +140,8 @@ function quantileOfMended(quantile: number, upperBounds: Float64Array, counts: F
   if (count < 2 || observations === 0) return NaN;
 
   const rank = quantile * observations;
-  const bucket = firstBucketReaching(rank, counts, count - 1);
+  // If a count is NaN, the result depends on the steps of the search, which are those of Prometheus.
+  const bucket = firstNotBefore(0, count - 1, (index) => !((counts[index] as number) >= rank));
   const upper = upperBounds[bucket] as number;
   if (bucket === count - 1) return upperBounds[count - 2] as number;
   if (bucket === 0 && upper <= 0) return upper;
@@ -147,18 +149,6 @@ function quantileOfMended(quantile: number, upperBounds: Float64Array, counts: F
   const lower = bucket === 0 ? 0 : (upperBounds[bucket - 1] as number);
   const below = bucket === 0 ? 0 : (counts[bucket - 1] as number);
   return lower + (upper - lower) * ((rank - below) / ((counts[bucket] as number) - below));
-}
-
-/** Binary search with the same steps as Go's sort.Search, because the result depends on them if a count is NaN. */
-function firstBucketReaching(rank: number, counts: Float64Array, end: number): number {
-  let low = 0;
-  let high = end;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((counts[middle] as number) >= rank) high = middle;
-    else low = middle + 1;
-  }
-  return low;
 }
 
 function mergeEqualBounds(upperBounds: Float64Array, counts: Float64Array, bucketsCount: number): number {

@@ -26,3 +26,9 @@ export interface RangeWindow {
 
 /** `parameters`: the scalar arguments at this step, in their order. */
 export type RangeFunction = (window: RangeWindow, parameters: Float64Array) => number;
+
+/** Marks that a function has no result for this window. */
+export function absent(window: RangeWindow): number {
+  window.absent = true;
+  return 0;
+}

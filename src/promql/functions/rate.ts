@@ -3,13 +3,8 @@
 import { durationSeconds, formatFixed } from '../numbers/index.ts';
 import { KahanSum } from './kahan.ts';
 import { countOverTime } from './over-time.ts';
-import type { RangeFunction, RangeWindow } from './range-window.ts';
+import { absent, type RangeFunction, type RangeWindow } from './range-window.ts';
 import { hasRestarted, hasStartedAfter, overlaps } from './start-timestamps.ts';
-
-function absent(window: RangeWindow): number {
-  window.absent = true;
-  return 0;
-}
 
 /** The last value minus the first. For counters, the value before each reset is added, in order. */
 function increaseWithin(window: RangeWindow, isCounter: boolean): number {

@@ -11,7 +11,7 @@ const boundaries: ReadonlyMap<string, number> = new Map([
 
 const rfc3339 = /^(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(?:[.,](\d+))?(?:Z|([+-])(\d\d):(\d\d))$/;
 
-function parseFloatOrNothing(text: string): number | undefined {
+export function parseFloatOrNothing(text: string): number | undefined {
   try {
     return parseGoFloat(text);
   } catch {

@@ -4,9 +4,8 @@
 //
 // The rule looks at timestamps only. All series of a target share them, so the buckets, sum and count of a histogram come from the same
 // scrape. And it looks at neighbours only, so the answer does not depend on where a query begins.
-import { dayMs, minuteMs, secondMs } from '../../base/index.ts';
+import { dayMs, lowerBound, minuteMs, secondMs } from '../../base/index.ts';
 import type { SampleBuffer } from '../../model/index.ts';
-import { indexFrom } from '../functions/neighbours.ts';
 import type { TimeRange } from '../queryable.ts';
 
 /** Queries look back this far for a sample. The rule needs at least so much more on both sides of a range. */
@@ -48,7 +47,7 @@ function joinTimes(some: Float64Array, others: ArrayLike<number>): Float64Array 
 }
 
 function within(timesMs: Float64Array, { startMs, endMs }: TimeRange): Float64Array {
-  return timesMs.subarray(indexFrom(timesMs, startMs), indexFrom(timesMs, endMs + 1));
+  return timesMs.subarray(lowerBound(timesMs, startMs), lowerBound(timesMs, endMs + 1));
 }
 
 /** The timestamps in `range` at which the series shows a sample or stale marker of a server. `timelines`: the first server's first. */
@@ -65,8 +64,8 @@ export function shownTimes(timelines: readonly CopyTimeline[], server: number, r
 
 /** True if the server has marked the series as stale by this time, or has sent nothing of it for `neighbourMs`. */
 function hasEnded({ samplesMs, markersMs }: CopyTimeline, timeMs: number): boolean {
-  const sampleMs = timeAt(samplesMs, indexFrom(samplesMs, timeMs + 1) - 1);
-  return sampleMs <= timeMs - neighbourMs || sampleMs < timeAt(markersMs, indexFrom(markersMs, timeMs + 1) - 1);
+  const sampleMs = timeAt(samplesMs, lowerBound(samplesMs, timeMs + 1) - 1);
+  return sampleMs <= timeMs - neighbourMs || sampleMs < timeAt(markersMs, lowerBound(markersMs, timeMs + 1) - 1);
 }
 
 /** Infinite before the first and after the last timestamp. */
@@ -79,7 +78,7 @@ function gapFillers(own: CopyTimeline, earlierMs: Float64Array, { startMs, endMs
   const { samplesMs } = own;
   const fillersMs: number[] = [];
   let next = 0;
-  for (let i = indexFrom(samplesMs, startMs); i < samplesMs.length && (samplesMs[i] as number) <= endMs; i++) {
+  for (let i = lowerBound(samplesMs, startMs); i < samplesMs.length && (samplesMs[i] as number) <= endMs; i++) {
     const timeMs = samplesMs[i] as number;
     while (next < earlierMs.length && (earlierMs[next] as number) < timeMs) next++;
     const beforeMs = timeMs - timeAt(earlierMs, next - 1);
@@ -105,7 +104,7 @@ function intervalAt({ samplesMs, markersMs }: CopyTimeline, index: number): numb
   const toSampleMs = Math.min(timeMs - timeAt(samplesMs, index - 1), timeAt(samplesMs, index + 1) - timeMs);
   if (toSampleMs <= neighbourMs) return toSampleMs;
   // A series that lived for one scrape has only its marker. But some senders write markers at once, not at the next scrape.
-  const marker = indexFrom(markersMs, timeMs);
+  const marker = lowerBound(markersMs, timeMs);
   const toMarkerMs = Math.min(timeMs - timeAt(markersMs, marker - 1), timeAt(markersMs, marker) - timeMs);
   return Math.min(toSampleMs, Math.max(toMarkerMs, neighbourMs), intervalMaxMs);
 }
@@ -140,7 +139,7 @@ export function lacksNeighbour(
 export function hidesRareSamples({ samplesMs }: CopyTimeline, { startMs, endMs }: TimeRange): boolean {
   const hiddenMs = gapShare * neighbourMs;
   let hiddenUntilMs = startMs;
-  for (let i = indexFrom(samplesMs, startMs - hiddenMs); timeAt(samplesMs, i) - hiddenMs <= hiddenUntilMs; i++) {
+  for (let i = lowerBound(samplesMs, startMs - hiddenMs); timeAt(samplesMs, i) - hiddenMs <= hiddenUntilMs; i++) {
     hiddenUntilMs = timeAt(samplesMs, i) + hiddenMs;
     if (hiddenUntilMs >= endMs) return true;
   }

@@ -1,6 +1,6 @@
 // Reads the copies that two or more servers have scraped of one series, and unites their floats, histograms, stale markers and start
 // timestamps. shown-samples.ts decides which of them count. One reader serves all series of a query, one at a time, and owns the buffers.
-import { windowMs } from '../../base/index.ts';
+import { lowerBound, windowMs } from '../../base/index.ts';
 import { mergeSamples, SampleBuffer } from '../../model/index.ts';
 import type { SelectedSeries, TimeRange } from '../queryable.ts';
 import {
@@ -12,7 +12,6 @@ import {
   shownTimes,
   timelineOf,
 } from './shown-samples.ts';
-import { indexFrom } from '../functions/neighbours.ts';
 
 /** The copies of one series, the first server's first, and the range for which they were selected. */
 export interface SelectedCopies {
@@ -143,7 +142,7 @@ export class CopiesReader {
   #keyOf(samples: SampleBuffer, count: number, { startMs, endMs }: TimeRange): object | undefined {
     const column = samples.timestampsKey;
     const floatsMs = samples.timestampsMs.subarray(0, samples.count);
-    if (!column || count !== indexFrom(floatsMs, endMs + 1) - indexFrom(floatsMs, startMs)) return undefined;
+    if (!column || count !== lowerBound(floatsMs, endMs + 1) - lowerBound(floatsMs, startMs)) return undefined;
     const known = this.#keys.get(column);
     if (known && known.startMs === startMs && known.endMs === endMs) return known.key;
     const key = {};
@@ -187,7 +186,7 @@ function histogramsOf(shown: readonly Shown[]): SampleBuffer['histograms'] {
     if (!samples.histograms) continue;
     const { timestampsMs, encoded } = samples.histograms;
     for (const [i, timeMs] of timestampsMs.entries()) {
-      if (timesMs[indexFrom(timesMs, timeMs)] === timeMs) picked.push({ timeMs, bytes: encoded[i] as Uint8Array });
+      if (timesMs[lowerBound(timesMs, timeMs)] === timeMs) picked.push({ timeMs, bytes: encoded[i] as Uint8Array });
     }
   }
   if (picked.length === 0) return undefined;

@@ -1,7 +1,7 @@
 // The IP address that this node advertises in gossip, if it was given a host name. The name is looked up again and again: a machine can
 // get a new address under its old name, and the DNS may still give the old one when the node starts.
 import { errorMessage, fallBackTo, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
-import type { Timer } from '../../ports/index.ts';
+import { sleep, type Timer } from '../../ports/index.ts';
 import type { ThreadPorts } from '../role.ts';
 
 /** The name may not resolve until the machine's network is up. */
@@ -41,7 +41,7 @@ export class OwnAddress {
           'to the address at which other nodes reach this one';
         if (tries === resolveTriesMax) throw new TimbalaError('GOSSIP_ADDRESS', text, { cause: error });
         if (tries === 1) log.info('gossip-address-unknown', { host, error: errorMessage(error) });
-        await new Promise<void>((resolve) => clock.setTimer(secondMs, resolve));
+        await sleep(clock, secondMs);
       }
     }
   }

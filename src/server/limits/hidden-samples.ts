@@ -1,7 +1,7 @@
 // Warns while a retention that was shortened hides stored samples, because the grace period helps only an operator who notices. Retention
 // that merely advances with the clock has at most two days of samples in that period. The texts name no selector and no tenant.
 import type { Problem, StorageStatusPage } from '../../api/index.ts';
-import { dayMs, retentionText } from '../../base/index.ts';
+import { dayMs, dayText, retentionText } from '../../base/index.ts';
 import { type SettingSource, whereLimitsChange } from '../../model/index.ts';
 
 const usualMsMax = 3 * dayMs;
@@ -18,7 +18,6 @@ export interface HidingFacts {
 }
 
 /** In whole days, so that the members of a cluster have the same problem. */
-const dayText = (timeMs: number): string => new Date(timeMs).toISOString().slice(0, 10);
 const ifMeant = 'If this is intended, do nothing: the warning clears when they are deleted.';
 
 export function hidingProblems({ retention, oldestMs, limitsSource, keepsMs, cluster }: HidingFacts): Problem[] {

@@ -3,6 +3,7 @@
 // form one ordinary gzip member or zlib stream. zstd is not offered, because its frames can't be divided like this, and
 // decoders such as Node's stop after the first frame.
 import { constants, crc32, deflateRawSync } from 'node:zlib';
+import { concatenated } from '../../base/index.ts';
 import type { TextKernel } from '../../wasm/index.ts';
 
 export type ContentEncoding = 'identity' | 'gzip' | 'deflate';
@@ -68,7 +69,8 @@ export class AnswerEncoder {
     if (!this.#isStarted) pieces.unshift(header[encoding]);
     this.#isStarted = true;
     if (isLast) pieces.push(deflateEnd, this.#trailer());
-    return joined(pieces);
+    // The pieces are copied, because zlib's output may lie in Node's buffer pool, which must not be transferred.
+    return concatenated(Uint8Array, pieces);
   }
 
   #trailer(): Uint8Array {
@@ -102,15 +104,4 @@ function adler32(bytes: Uint8Array, before: number): number {
     high %= adlerModulus;
   }
   return ((high << 16) | low) >>> 0;
-}
-
-/** Copies the pieces into a new buffer: zlib's output may lie in Node's buffer pool, which must not be transferred. */
-function joined(pieces: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
-  const whole = new Uint8Array(pieces.reduce((sum, piece) => sum + piece.length, 0));
-  let at = 0;
-  for (const piece of pieces) {
-    whole.set(piece, at);
-    at += piece.length;
-  }
-  return whole;
 }

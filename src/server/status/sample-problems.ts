@@ -1,12 +1,12 @@
 // The problems of the status page that are about stored samples: those that can't be read, and those that the size is about to delete.
 import type { Problem, ShownUnreadable, StorageStatusPage } from '../../api/index.ts';
+import { minuteText } from '../../base/index.ts';
 
-const timeText = (timeMs: number): string => `${new Date(timeMs).toISOString().slice(0, 16)}Z`;
 const wayOut = 'Otherwise run timbala restore. If no backup has the samples, run timbala lost give-up.';
 
 function timesText(parts: readonly ShownUnreadable[]): string {
-  const from = timeText(Math.min(...parts.map(({ minTimeMs }) => minTimeMs)));
-  return `from ${from} to ${timeText(Math.max(...parts.map(({ maxTimeMs }) => maxTimeMs)))}`;
+  const from = minuteText(Math.min(...parts.map(({ minTimeMs }) => minTimeMs)));
+  return `from ${from} to ${minuteText(Math.max(...parts.map(({ maxTimeMs }) => maxTimeMs)))}`;
 }
 
 const partsText = (parts: readonly ShownUnreadable[]): string =>
@@ -55,7 +55,7 @@ export function unreadableProblems({ parts: { unreadable }, bucket }: StorageSta
 export function sizeProblems({ retention: { sizeExcess } }: StorageStatusPage, isMember: boolean): Problem[] {
   if (!sizeExcess) return [];
   const { beforeMs, restEndMs, isHandingOver } = sizeExcess;
-  const samples = `the samples before ${timeText(beforeMs)}`;
+  const samples = `the samples before ${minuteText(beforeMs)}`;
   const early = 'less than 1 GiB of the disk is free';
   if (restEndMs === null) {
     return [
@@ -68,7 +68,7 @@ export function sizeProblems({ retention: { sizeExcess } }: StorageStatusPage, i
       },
     ];
   }
-  const when = isHandingOver ? 'a day after the hand-over between the nodes has ended' : `at ${timeText(restEndMs)}`;
+  const when = isHandingOver ? 'a day after the hand-over between the nodes has ended' : `at ${minuteText(restEndMs)}`;
   return [
     {
       level: 'warning',

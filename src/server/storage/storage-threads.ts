@@ -1,7 +1,7 @@
 // Starts the threads of a node's storage, connects them, and stops them in an order that loses nothing: the ingester, the compactor, and
 // the threads that work for these two.
 import { errorMessage, hasCode, RpcPeer, TimbalaError } from '../../base/index.ts';
-import type { Channel, Clock, Log, WorkerHandle, Workers } from '../../ports/index.ts';
+import { type Channel, type Clock, type Log, sleep, type WorkerHandle, type Workers } from '../../ports/index.ts';
 import { WriterPool } from '../../storage/index.ts';
 import { compactorCloseMs } from '../bounds.ts';
 import type { StorageStart } from '../role.ts';
@@ -76,7 +76,7 @@ export class StorageThreads {
     // The ingester may wait for the compactor, and would wait forever if the compactor has failed.
     await Promise.race([ingesterClosed, this.#compactor.handle.ended]);
     const compactorClosed = this.#compactor.peer.call('close', undefined).catch(report);
-    await Promise.race([compactorClosed, new Promise<void>((resolve) => clock.setTimer(compactorCloseMs, resolve))]);
+    await Promise.race([compactorClosed, sleep(clock, compactorCloseMs)]);
     await Promise.all([this.#ingester.handle.terminate(), this.#compactor.handle.terminate()]);
     await this.#ingesterThreads.close();
   }

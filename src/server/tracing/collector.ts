@@ -12,6 +12,7 @@ import {
   type OperatorFiles,
   type Random,
   randomHex,
+  sleep,
 } from '../../ports/index.ts';
 import { exportRequest, type TraceSource } from './otlp.ts';
 import type { FinishedTrace } from './traces.ts';
@@ -74,7 +75,7 @@ export class Collector {
   async #sendWaiting(): Promise<void> {
     this.#isSending = true;
     while (this.#waiting.length > 0) {
-      await this.#pause(sendAfterMs);
+      await sleep(this.#ports.clock, sendAfterMs);
       await this.#send(this.#waiting.splice(0));
     }
     this.#isSending = false;
@@ -94,7 +95,7 @@ export class Collector {
         this.#lost.droppedCount += traces.length;
         return this.#tell(failure.reason);
       }
-      await this.#pause(pauseMs);
+      await sleep(clock, pauseMs);
     }
   }
 
@@ -122,10 +123,6 @@ export class Collector {
   #retryAfterMs(header: string): number {
     if (/^\d+$/.test(header)) return Number(header) * secondMs;
     return Date.parse(header) - this.#ports.clock.nowMs() || 0;
-  }
-
-  #pause(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.#ports.clock.setTimer(delayMs, resolve));
   }
 
   #tell(reason: string): void {

@@ -2,7 +2,7 @@
 // that hold them. If a refusal names an option, the queue adds where this node has it from.
 import type { WriteBody, WriteQueue, WriteResult } from '../../api/index.ts';
 import { type Span, TimbalaError } from '../../base/index.ts';
-import type { Clock } from '../../ports/index.ts';
+import { type Clock, sleep } from '../../ports/index.ts';
 import type { WriteRejection } from '../../storage/index.ts';
 import { BodyBuffers } from './body-buffers.ts';
 import { BodyRoom } from '../body-room.ts';
@@ -68,7 +68,7 @@ export abstract class BodyQueue implements WriteQueue {
   }
 
   pause(): Promise<void> {
-    return new Promise((resolve) => this.#clock.setTimer(pauseMs, resolve));
+    return sleep(this.#clock, pauseMs);
   }
 
   takeBuffer(lengthBytes: number): SharedArrayBuffer {

@@ -1,6 +1,15 @@
 // Search trees over blocks, which are written once (docs/formats/index.md, "Trees"). Leaves hold the entries. The fences above them store
 // the first ordinal of each child, and in some trees its first key. The root is in the part's footer, which stays in memory.
-import { ByteReader, ByteWriter, errorMessage, present, reportIfBug, type TimbalaError } from '../../base/index.ts';
+import {
+  ByteReader,
+  ByteWriter,
+  errorMessage,
+  firstNotBefore,
+  lowerBound,
+  present,
+  reportIfBug,
+  type TimbalaError,
+} from '../../base/index.ts';
 import type { Cached, Holder, PartCaches } from './block-cache.ts';
 import { type BlockFile, type BlockFileWriter, blockKind, type BlockPointer } from './block-file.ts';
 
@@ -122,26 +131,12 @@ class Fences implements Cached {
 
   /** The index of the last fence whose ordinal is not above `ordinal`. */
   indexOfOrdinal(ordinal: number): number {
-    let low = 0;
-    let high = this.ordinals.length - 1;
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if ((this.ordinals[middle] as number) <= ordinal) low = middle;
-      else high = middle - 1;
-    }
-    return low;
+    return lowerBound(this.ordinals, ordinal + 1, 1) - 1;
   }
 
   /** The index of the last fence whose key is not above `key`, or of the first one. */
   indexOfKey(key: Uint8Array): number {
-    let low = 0;
-    let high = this.keys.length - 1;
-    while (low < high) {
-      const middle = (low + high + 1) >>> 1;
-      if (Buffer.compare(this.keys[middle] as Uint8Array, key) <= 0) low = middle;
-      else high = middle - 1;
-    }
-    return low;
+    return firstNotBefore(1, this.keys.length, (at) => Buffer.compare(this.keys[at] as Uint8Array, key) <= 0) - 1;
   }
 }
 

@@ -1,6 +1,13 @@
 // Decides which node gets which samples of a client's request. All partitions with the same owners form a group, which is named after one
 // of them. A request may have thousands of partitions but only a handful of groups, so replication counts and sends by group.
-import { addPartition, assert, holdsPartition, partitionsBytes, partitionsCount } from '../../base/index.ts';
+import {
+  addPartition,
+  areEqualArrays,
+  assert,
+  holdsPartition,
+  partitionsBytes,
+  partitionsCount,
+} from '../../base/index.ts';
 import type { WriteGroups } from '../../model/index.ts';
 
 export class DestinationGroups {
@@ -44,9 +51,9 @@ export class DestinationGroups {
     const others: Uint16Array[] = [];
     for (const bitmap of this.#others) {
       const selected = select(groups, bitmap);
-      if (selected.length === 0 || others.some((other) => isEqual(other, selected))) continue;
+      if (selected.length === 0 || others.some((other) => areEqualArrays(other, selected))) continue;
       others.push(selected);
-      if (isEqual(own, selected)) own = selected;
+      if (areEqualArrays(own, selected)) own = selected;
     }
     return { own, others };
   }
@@ -54,8 +61,4 @@ export class DestinationGroups {
 
 function select(groups: Uint16Array, bitmap: Uint8Array): Uint16Array {
   return groups.filter((group) => holdsPartition(bitmap, group));
-}
-
-function isEqual(a: Uint16Array, b: Uint16Array): boolean {
-  return a.length === b.length && a.every((group, index) => group === b[index]);
 }

@@ -1,13 +1,12 @@
 // Merges parts: series in label order, samples by time. If two samples have the same timestamp, the merge order decides which one stays.
 // Deleted samples are left out. What it reads and leaves out, it adds to a balance.
-import { present } from '../../base/index.ts';
+import { lowerBound, present } from '../../base/index.ts';
 import { appendSamples, compareValueBits, type Labels, SampleBuffer, uniteBodies } from '../../model/index.ts';
 import { compareLabelBytes } from '../index/label-rows.ts';
 import type { Balance } from './balance.ts';
 import { isPartDamage } from './damage.ts';
 import { partitionOf } from './digests.ts';
 import type { Part } from './part.ts';
-import { lowerBound } from './slots.ts';
 import type { MergeOptions, PartSeries, SeriesSource, TimeInterval } from './types.ts';
 
 interface PartMergeOptions extends MergeOptions {
@@ -201,8 +200,8 @@ function copySample(from: SampleBuffer, index: number, into: SampleBuffer): void
 /** Moves the samples within an interval to the end of `removed`. */
 export function removeInterval(samples: SampleBuffer, { startMs, endMs }: TimeInterval, removed: SampleBuffer): void {
   const { timestampsMs, values, count } = samples;
-  const from = lowerBound(timestampsMs, 0, count, startMs);
-  const to = lowerBound(timestampsMs, from, count, endMs + 1);
+  const from = lowerBound(timestampsMs, startMs, 0, count);
+  const to = lowerBound(timestampsMs, endMs + 1, from, count);
   if (from === to) return;
   removed.reserve(to - from);
   for (let i = from; i < to; i++) copySample(samples, i, removed);

@@ -2,7 +2,7 @@
 //
 // Each field is read as a query reads it. The samples of a rollup are gone through only once, for the first field that has it. Of the
 // writer's code, only `sumOf` is used, because a sum must be rounded in the same way.
-import { hasCode } from '../../base/index.ts';
+import { hasCode, lowerBound } from '../../base/index.ts';
 import {
   rollupAt,
   type RollupField,
@@ -12,7 +12,6 @@ import {
   type SampleBuffer,
 } from '../../model/index.ts';
 import { sumOf } from './rollup-writer.ts';
-import { lowerBound } from './slots.ts';
 import type { TimeInterval } from './types.ts';
 
 export interface WithRollups {
@@ -104,7 +103,7 @@ export class RollupCheck {
     const firstMs = numbers[at + rollupAt.firstMs] as number;
     // Beyond `count`, the buffer has the timestamps of earlier series.
     const isNext = this.#nextFrom < count && timestampsMs[this.#nextFrom] === firstMs;
-    const from = isNext ? this.#nextFrom : lowerBound(timestampsMs, 0, count, firstMs);
+    const from = isNext ? this.#nextFrom : lowerBound(timestampsMs, firstMs, 0, count);
     const storedCount = numbers[at + rollupAt.count] as number;
     if (!(Number.isInteger(storedCount) && storedCount > 0 && from + storedCount <= count)) return false;
     const to = (this.#nextFrom = (from + storedCount) | 0);
@@ -134,7 +133,7 @@ export class RollupCheck {
 
   #hasHistogram(samples: SampleBuffer, timestampMs: number): boolean {
     const stored = this.#rollups.histograms.get(timestampMs);
-    const body = samples.bodies?.of(samples, lowerBound(samples.timestampsMs, 0, samples.count, timestampMs));
+    const body = samples.bodies?.of(samples, lowerBound(samples.timestampsMs, timestampMs, 0, samples.count));
     return stored !== undefined && body !== undefined && Buffer.compare(stored, body) === 0;
   }
 }

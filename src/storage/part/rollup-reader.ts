@@ -1,5 +1,5 @@
 // Reads the hourly rollups of a part (docs/formats/part.md, "Rollups"), and of them only the columns that a query needs.
-import { ByteReader, TimbalaError } from '../../base/index.ts';
+import { ByteReader, firstNotBefore, TimbalaError } from '../../base/index.ts';
 import { rollupAt, type RollupField, type Rollups, rollupWidth } from '../../model/index.ts';
 import { type PagesKernel, pageSamplesMax } from '../../wasm/index.ts';
 import { CachedNumbers } from '../index/block-cache.ts';
@@ -205,15 +205,12 @@ function keepLastSample(numbers: Float64Array, field: RollupField): void {
 
 /** The hours whose last samples lie in the range. */
 function hoursWithin(outline: Float64Array, { startMs, endMs }: TimeInterval): Hours {
-  const countBefore = (offset: number, timeMs: number): number => {
-    let low = 0;
-    for (let high = outline.length / rollupWidth; low < high;) {
-      const middle = (low + high) >>> 1;
-      if ((outline[middle * rollupWidth + offset] as number) < timeMs) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  };
+  const countBefore = (offset: number, timeMs: number): number =>
+    firstNotBefore(
+      0,
+      outline.length / rollupWidth,
+      (hour) => (outline[hour * rollupWidth + offset] as number) < timeMs,
+    );
   return { first: countBefore(rollupAt.lastMs, startMs), end: countBefore(rollupAt.lastMs, endMs + 1) };
 }
 

@@ -1,6 +1,6 @@
 // Writes the hourly rollups of a part (docs/formats/part.md, "Rollups"). What depends on timestamps only is stored once
 // for each timeline, as its *outline*. Rollups are derived from the samples: digests and repair never see them.
-import { ByteWriter, dayMs, hourMs, kib } from '../../base/index.ts';
+import { ByteWriter, dayMs, hourMs, kib, lowerBound } from '../../base/index.ts';
 import { decodeLabels, GrowthDetector, kindOf, rollupsInRowMin, type SampleBuffer } from '../../model/index.ts';
 import { type PagesKernel, pageSamplesMax } from '../../wasm/index.ts';
 import { type BlockFileWriter, blockKind } from '../index/block-file.ts';
@@ -8,7 +8,6 @@ import { BlockTreeWriter } from '../index/block-tree.ts';
 import type { EncodedSeries } from './encoded-series.ts';
 import { HistogramWriter } from './histograms.ts';
 import type { Footer, TreeRoot } from './meta.ts';
-import { lowerBound } from './slots.ts';
 import { LeafBuffer } from './timeline-writer.ts';
 import type { PartMeta, PartSeries } from './types.ts';
 
@@ -171,7 +170,7 @@ function boundsOfHours({ timestampsMs, count }: SampleBuffer): number[] | undefi
   for (let first = 0; first < count;) {
     if (bounds.length > hoursMax || bounds.length * samplesPerHourMin > count) return undefined;
     const endMs = Math.ceil((timestampsMs[first] as number) / hourMs) * hourMs;
-    bounds.push((first = lowerBound(timestampsMs, first + 1, count, endMs + 1)));
+    bounds.push((first = lowerBound(timestampsMs, endMs + 1, first + 1, count)));
   }
   return bounds.length > rollupsInRowMin ? bounds : undefined;
 }

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { dayMs, hourMs, minuteMs, secondMs } from '../../base/index.ts';
+import { dayMs, hourMs, lowerBound, minuteMs, secondMs } from '../../base/index.ts';
 import { pageSamplesMax } from '../../wasm/index.ts';
-import { chooseSlotWidth, lowerBound, slotStartMs, slotWidthsMs, stripeOf, stripeWidthMs } from './slots.ts';
+import { chooseSlotWidth, slotStartMs, slotWidthsMs, stripeOf, stripeWidthMs } from './slots.ts';
 
 const widthOf = (timestamps: readonly number[], windowMs: number) =>
   slotWidthsMs[chooseSlotWidth(Float64Array.from(timestamps), timestamps.length, windowMs)];
@@ -63,7 +63,7 @@ test('lowerBound finds the first timestamp that is not before the given time', (
   fc.assert(
     fc.property(fc.uniqueArray(fc.nat(100)), fc.nat(100), (list, wanted) => {
       const sorted = Float64Array.from(list).sort();
-      assert.equal(lowerBound(sorted, 0, sorted.length, wanted), sorted.filter((time) => time < wanted).length);
+      assert.equal(lowerBound(sorted, wanted), sorted.filter((time) => time < wanted).length);
     }),
   );
 });

@@ -1,6 +1,6 @@
 // Cuts the samples of a series into pages, at multiples of a slot width that depends on how dense they are. The cuts are aligned, so that a
 // merge into a longer window produces the same pages again (docs/formats/part.md, "Slots and stripes").
-import { dayMs, hourMs, minuteMs, secondMs } from '../../base/index.ts';
+import { dayMs, hourMs, lowerBound, minuteMs, secondMs } from '../../base/index.ts';
 import { pageSamplesMax } from '../../wasm/index.ts';
 
 /**
@@ -48,21 +48,9 @@ function fits(timestampsMs: Float64Array, count: number, widthMs: number): boole
   for (let from = 0; from + pageSamplesMax < count;) {
     const endMs = slotStartMs(timestampsMs[from] as number, widthMs) + widthMs;
     if ((timestampsMs[from + pageSamplesMax] as number) < endMs) return false;
-    from = lowerBound(timestampsMs, from + 1, count, endMs);
+    from = lowerBound(timestampsMs, endMs, from + 1, count);
   }
   return true;
-}
-
-/** The first index in [from, to) with a timestamp of `timeMs` or later; `to` if there is none. */
-export function lowerBound(timestampsMs: ArrayLike<number>, from: number, to: number, timeMs: number): number {
-  let low = from;
-  let high = to;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((timestampsMs[middle] as number) < timeMs) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 /** Limit for the stripes of a part, because each tile writes its frames stripe by stripe. */

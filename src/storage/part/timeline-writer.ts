@@ -1,13 +1,13 @@
 // Writes the timestamps of a part, and equal ones only once. A *column* has the timestamps of one page; a *timeline* lists the columns of
 // one series in order. All series of a scrape target share a timeline (docs/formats/part.md, "Timestamps").
 import { LRUCache } from 'lru-cache';
-import { ByteWriter, kib, mib, present } from '../../base/index.ts';
+import { ByteWriter, kib, lowerBound, mib, present } from '../../base/index.ts';
 import type { SampleBuffer } from '../../model/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { type BlockFileWriter, blockKind } from '../index/block-file.ts';
 import { BlockTreeWriter } from '../index/block-tree.ts';
 import { CopiedOrdinals, type EncodedSeries } from './encoded-series.ts';
-import { chooseSlotWidth, lowerBound, slotStartMs, slotWidthsMs } from './slots.ts';
+import { chooseSlotWidth, slotStartMs, slotWidthsMs } from './slots.ts';
 
 /**
  * Memory for timestamps that are kept to recognize equal ones. If some were dropped, equal ones are stored twice, which only costs space.
@@ -153,7 +153,7 @@ export class TimelineWriter {
     const pages: PageCut[] = [];
     for (let from = 0; from < timestamps.length;) {
       const startMs = slotStartMs(timestamps[from] as number, widthMs);
-      const to = lowerBound(timestamps, from + 1, timestamps.length, startMs + widthMs);
+      const to = lowerBound(timestamps, startMs + widthMs, from + 1);
       const columnId = columnOf(timestamps.subarray(from, to), startMs);
       pages.push({ slotStartMs: startMs, from, to, columnId });
       from = to;

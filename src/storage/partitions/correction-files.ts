@@ -4,7 +4,7 @@
 // A file holds its *basis*: the parts, deletes and drops from which it was computed. It is only used for a group with the same basis. So
 // nothing depends on when files are written or removed, and a release that knows nothing of them may change the directory meanwhile. A file
 // that is lost, damaged or outdated only costs time.
-import { ByteReader, ByteWriter, reportIfBug } from '../../base/index.ts';
+import { ByteReader, ByteWriter, firstNotBefore, reportIfBug } from '../../base/index.ts';
 import type { Digest } from '../../model/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import { encodeEdit, type PartEntry } from '../manifest/manifest-edit.ts';
@@ -54,18 +54,12 @@ export class StoredCorrection {
 
   of(partition: number): Digest {
     const rows = this.#rows;
-    for (let [low, high] = [0, rows.byteLength / rowBytes]; low < high;) {
-      const middle = (low + high) >>> 1;
-      const at = middle * rowBytes;
-      const found = rows.getUint16(at, true);
-      if (found < partition) low = middle + 1;
-      else if (found > partition) high = middle;
-      else {
-        const sum = (rows.getBigUint64(at + 18, true) << 64n) | rows.getBigUint64(at + 10, true);
-        return { samplesCount: Number(rows.getBigInt64(at + 2, true)), sum };
-      }
-    }
-    return { samplesCount: 0, sum: 0n };
+    const at =
+      rowBytes *
+      firstNotBefore(0, rows.byteLength / rowBytes, (row) => rows.getUint16(row * rowBytes, true) < partition);
+    if (at >= rows.byteLength || rows.getUint16(at, true) !== partition) return { samplesCount: 0, sum: 0n };
+    const sum = (rows.getBigUint64(at + 18, true) << 64n) | rows.getBigUint64(at + 10, true);
+    return { samplesCount: Number(rows.getBigInt64(at + 2, true)), sum };
   }
 }
 

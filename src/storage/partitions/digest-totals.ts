@@ -2,9 +2,9 @@
 //
 // A group of parts (part-groups.ts) that lies wholly in the range counts with its stored digests, less its correction. Samples are only
 // read from the head, from groups that the range cuts, and from parts at the times at which the head has late samples.
+import { lowerBound } from '../../base/index.ts';
 import { type Digest, SampleBuffer } from '../../model/index.ts';
 import { partitionOf, type TimeInterval } from '../part/index.ts';
-import { lowerBound } from '../part/slots.ts';
 import type { Deletions } from '../reader/deletions.ts';
 import type { Reader } from '../reader/reader.ts';
 import { type ReadSession, unlimited } from '../reader/session.ts';
@@ -88,9 +88,9 @@ class Totals {
       for (const group of groups) {
         if (at === count) return;
         if (group.endMs < (timestampsMs[at] as number)) continue;
-        const from = lowerBound(timestampsMs, at, count, group.startMs);
+        const from = lowerBound(timestampsMs, group.startMs, at, count);
         this.sums.add(partition, this.#digestOf(fingerprint, at, from));
-        at = lowerBound(timestampsMs, from, count, group.endMs + 1);
+        at = lowerBound(timestampsMs, group.endMs + 1, from, count);
         if (at === from) continue;
         const late = found.get(group) ?? { partitions: new Set(), startMs: Infinity, endMs: -Infinity };
         found.set(group, late);

@@ -2,10 +2,9 @@
 // whole once, and added up day by day; the days must give its digests. A backup asks for one day after the other.
 import { crc32 } from 'node:zlib';
 import { LRUCache } from 'lru-cache';
-import { dayMs, type Steps } from '../../base/index.ts';
+import { dayMs, lowerBound, type Steps } from '../../base/index.ts';
 import { SampleBuffer } from '../../model/index.ts';
 import { isPartDamage, type Part, readProved, type TimeInterval } from '../part/index.ts';
-import { lowerBound } from '../part/slots.ts';
 
 /** Enough for the parts of a few windows. */
 const partsMax = 256;
@@ -41,9 +40,9 @@ function* sumsOfStretches(part: Part, partitions: Uint32Array, cutsMs: readonly 
       const startMs = Math.max(dayStartMs, part.meta.minTimeMs, ...cutsMs.filter((cutMs) => cutMs <= firstMs));
       to = lowerBound(
         timestampsMs,
+        Math.min(dayStartMs + dayMs, ...cutsMs.filter((cutMs) => cutMs > firstMs)),
         from,
         count,
-        Math.min(dayStartMs + dayMs, ...cutsMs.filter((cutMs) => cutMs > firstMs)),
       );
       const sum = part.kernel.digestOf(
         fingerprint,

@@ -1,6 +1,6 @@
 // Finds the members of a source (positions in a part, or references in a head) that lie in given partitions. Members are only ever added;
 // those of a part come all at once. Takes about six bytes for each member.
-import { addPartition, holdsPartition, partitionsBytes } from '../../base/index.ts';
+import { addPartition, firstNotBefore, holdsPartition, partitionsBytes } from '../../base/index.ts';
 import type { HeadReader } from '../../wasm/index.ts';
 
 /** Limit for one call, because the head's memory holds the result. */
@@ -78,14 +78,11 @@ export class PartitionIndex {
 
   /** The first index in #order whose member has this partition or a higher one. */
   #lowerBound(partition: number): number {
-    let low = 0;
-    let high = this.#order.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#partitions[this.#order[middle] as number] as number) < partition) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return firstNotBefore(
+      0,
+      this.#order.length,
+      (at) => (this.#partitions[this.#order[at] as number] as number) < partition,
+    );
   }
 
   /** Sets the bits of all partitions that have members. The bitmap has 8,192 bytes. */

@@ -2,12 +2,11 @@
 // can't read them, and warn instead. Earlier releases leave the directory alone.
 //
 // A delete or drop is applied to them before MANIFEST may forget it.
-import { errorMessage, reportIfBug } from '../../base/index.ts';
+import { errorMessage, lowerBound, reportIfBug } from '../../base/index.ts';
 import { decodeLabels, SampleBuffer } from '../../model/index.ts';
 import type { Disk, Log } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import type { UnreadablePart } from '../contracts.ts';
-import { lowerBound } from '../part/slots.ts';
 import { nameOf, namesText, partitionOf, type TimeInterval } from '../part/index.ts';
 import type { UnflushedEntry } from '../protocol.ts';
 import type { DeletedIntervals, Deletions } from '../reader/deletions.ts';
@@ -162,8 +161,8 @@ const samplesCountOf = (series: readonly UnflushedSeries[]): number =>
 
 /** A copy, with the same bodies. */
 export function samplesWithin(samples: SampleBuffer, { startMs, endMs }: TimeInterval): SampleBuffer {
-  const from = lowerBound(samples.timestampsMs, 0, samples.count, startMs);
-  const to = lowerBound(samples.timestampsMs, from, samples.count, endMs + 1);
+  const from = lowerBound(samples.timestampsMs, startMs, 0, samples.count);
+  const to = lowerBound(samples.timestampsMs, endMs + 1, from, samples.count);
   const some = new SampleBuffer(to - from);
   some.timestampsMs.set(samples.timestampsMs.subarray(from, to));
   some.values.set(samples.values.subarray(from, to));
