@@ -1,5 +1,5 @@
 // The runtime is Node 24, pinned by the per-platform packages in node_modules. A newer npm puts their `node` first on the
-// PATH of its scripts; a script that begins under an older Node starts itself again under the pinned one.
+// PATH of its scripts; a script that begins under another Node starts itself again under the pinned one.
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -24,19 +24,18 @@ function installedNode() {
   }
 }
 
-/** Undefined if it starts. npm also installs it on systems whose C library it can't use. */
-function whyNotStarting(node) {
-  if (node === process.execPath) return undefined;
-  const { status, signal, error, stderr } = spawnSync(node, ['--version'], { encoding: 'utf8' });
-  return status === 0
-    ? undefined
-    : (error?.code ?? (stderr.trim().split('\n')[0] || signal || `exit status ${status}`));
+/** Its `version`, or the `failure` with which it does not start. npm also installs it on systems whose C library it can't use. */
+function tryNode(node) {
+  if (node === process.execPath) return { version: process.versions.node };
+  const { status, signal, error, stdout, stderr } = spawnSync(node, ['--version'], { encoding: 'utf8' });
+  if (status === 0) return { version: stdout.trim().slice(1) };
+  return { failure: error?.code ?? (stderr.trim().split('\n')[0] || signal || `exit status ${status}`) };
 }
 
 /** Undefined if it is not installed, or does not start on this system. */
 export function pinnedNode() {
   const node = installedNode();
-  return node && whyNotStarting(node) === undefined ? node : undefined;
+  return node && tryNode(node).version ? node : undefined;
 }
 
 /** What to install where there is no pinned Node. `failure`: why the installed one does not start. Exported for tests. */
@@ -56,20 +55,23 @@ export function installAdvice(system, failure) {
 }
 
 /**
- * Starts the calling script again under the pinned Node where this one is too old, and then never resolves: this process only
- * hands signals on and ends as the other one does. Resolves at once where this Node is new enough.
+ * Starts the calling script again under the pinned Node, because only that one is tested and measured, and then never resolves. Resolves
+ * at once if this Node has the pinned version, or if it is new enough and the pinned one does not start.
  */
 export async function ensureRuntime() {
-  if (Number(process.versions.node.split('.')[0]) >= nodeMajorMin) return;
-  const node = pinnedNode();
-  if (!node) {
-    const installed = installedNode();
-    const advice = installAdvice(`${process.platform}-${process.arch}`, installed && whyNotStarting(installed));
+  const node = installedNode();
+  const { version, failure } = node ? tryNode(node) : {};
+  if (version === process.versions.node) return;
+  if (!version) {
+    if (Number(process.versions.node.split('.')[0]) >= nodeMajorMin) return;
+    const advice = installAdvice(`${process.platform}-${process.arch}`, failure);
     console.error(
       `NODE_TOO_OLD: this is Node ${process.versions.node}; Timbala needs ${nodeMajorMin} or newer. ${advice}`,
     );
     process.exit(1);
   }
+  // Node 20 and Windows can't replace a process. There it stays, hands signals on, and ends as the other one does.
+  if (process.platform !== 'win32') process.execve?.(node, [node, ...process.argv.slice(1)], process.env);
   const env = { ...process.env, [launcherVariable]: String(process.pid) };
   const child = spawn(node, process.argv.slice(1), { stdio: 'inherit', env });
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal));

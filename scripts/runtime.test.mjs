@@ -36,16 +36,21 @@ function launch(t, version, pinned) {
   return `${status} ${stdout}${stderr}`;
 }
 
-test('an old Node changes to the pinned one', { skip }, (t) => {
-  assert.match(
-    launch(t, '20.0.0', `#!/bin/sh\nexec '${process.execPath}' "$@"\n`),
-    /^0 \S+node-linux-\w+\/bin:\/bin\n$/,
-  );
+test('an older or newer Node changes to the pinned one', { skip }, (t) => {
+  for (const version of ['20.0.0', '24.0.0', '26.0.0'])
+    assert.match(
+      launch(t, version, `#!/bin/sh\nPATH=pinned:$PATH exec '${process.execPath}' "$@"\n`),
+      /^0 pinned:\S+node-linux-\w+\/bin:\/bin\n$/,
+    );
 });
 
-test('a Node that is new enough runs by itself, and keeps a broken one off the PATH', { skip }, (t) => {
-  for (const pinned of [undefined, withoutLoader]) assert.equal(launch(t, '24.0.0', pinned), '0 /bin\n');
-});
+test(
+  'a Node that is new enough runs in the place of a missing or broken one, and keeps that off the PATH',
+  { skip },
+  (t) => {
+    for (const pinned of [undefined, withoutLoader]) assert.equal(launch(t, '24.0.0', pinned), '0 /bin\n');
+  },
+);
 
 test('an old Node says what to install', { skip }, (t) => {
   const oldGlibc = '#!/bin/sh\necho "version GLIBC_2.28 not found" >&2; exit 1\n';

@@ -4,7 +4,7 @@
 // `startHeapProfile` of Node 24.21, a worker that ends during the profile aborts the whole process.
 import { once } from 'node:events';
 import { Session } from 'node:inspector/promises';
-import { startCpuProfile } from 'node:v8';
+import v8 from 'node:v8';
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
 import type { ProfileCall, ProfileKind } from '../ports/index.ts';
 
@@ -35,7 +35,7 @@ export type StopSampler = () => Promise<readonly ProfileCall[]>;
 /** `worker`: undefined for the calling thread. Rejects if the worker does not run. */
 export async function startSampler(kind: ProfileKind, worker: Worker | undefined): Promise<StopSampler> {
   if (kind === 'cpu') {
-    const handle = worker ? await worker.startCpuProfile() : startCpuProfile();
+    const handle = worker ? await worker.startCpuProfile() : v8.startCpuProfile();
     return async () => cpuCalls(JSON.parse(await handle.stop()) as CpuProfile);
   }
   if (!worker) return await startHeapSampler();
