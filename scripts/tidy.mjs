@@ -5,6 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize, relative } from 'node:path';
 import { catchProblems } from './catches.mjs';
+import { floorProblems } from './floor.mjs';
 import { linkProblems } from './links.mjs';
 import { root } from './runtime.mjs';
 import { wordProblems } from './words.mjs';
@@ -292,6 +293,7 @@ export function tidy() {
     ...circlesOf(imports).map((circle) => `TIDY_CIRCLE: files import each other: ${circle}`),
     ...folderCircles(imports).map((circle) => `TIDY_CIRCLE: folders import each other: ${circle}`),
     ...tableProblems(),
+    ...floorProblems(files),
     ...nameProblems(files.filter((file) => file.startsWith('src/'))),
     ...linkProblems(files),
     ...wordProblems(),

@@ -4,7 +4,6 @@
 import type { Hashes, HttpRequest } from '../ports/index.ts';
 import { type Cookie, cookie, cookiesOf } from './cookies.ts';
 
-/** Up to release 0.7.0, this was the whole name, and the path was `/`. */
 const namePrefix = 'timbala-session';
 /** Anybody can send cookies, and each costs a signature. */
 const triedCountMax = 32;

@@ -28,8 +28,8 @@ export interface BackfillCall {
 /** The rules with the name that was asked for. */
 export interface NamedRules {
   readonly rulesCount: number;
-  /** The recorded names that they may read. Release 0.3.0 does not send this. */
-  readonly readNames?: readonly string[];
+  /** The recorded names that they may read. */
+  readonly readNames: readonly string[];
 }
 
 /** Slots in a row at which a rule fails, with the first reason. */
@@ -46,8 +46,7 @@ export interface BackfillPart extends NamedRules {
   readonly samplesCount: number;
   /** The start of the next request. */
   readonly nextMs: number;
-  /** Release 0.3.0 answers with an error instead. */
-  readonly failures?: readonly FailedSlots[];
+  readonly failures: readonly FailedSlots[];
 }
 
 /** Stored samples of one series, in a closed range. */

@@ -1,6 +1,7 @@
 // The two routes of backups and restores. Their bodies are calls and answers (docs/formats/backup.md), which mean nothing here.
 import { mib } from '../base/index.ts';
 import type { HttpHandler } from '../ports/index.ts';
+import { refuseOldCommand } from './command-version.ts';
 import { ApiError } from './errors.ts';
 
 /** `mayChange`: calls that store something are allowed. */
@@ -13,6 +14,7 @@ const unknownParameter =
 
 export function backupHandler(answer: BackupAnswerer, mayChange: boolean): HttpHandler {
   return async (request) => {
+    refuseOldCommand(request, true);
     if (request.queryText !== '') throw new ApiError('bad_data', unknownParameter);
     const bytesMax = mayChange ? bodyBytesMax.changing : bodyBytesMax.reading;
     const body = await answer(await request.readBody(bytesMax, (length) => new Uint8Array(length)), mayChange);

@@ -18,7 +18,7 @@ export interface TargetQuestion {
   /** A selector of targets. */
   readonly match?: string;
   readonly labels?: Readonly<Record<string, string>>;
-  /** Only active targets that match this search, and have this health. Members of 0.4.0 ignore both. */
+  /** Only active targets that match this search, and have this health. */
   readonly search?: string;
   readonly health?: string;
   /** The jobs of the node that asks. For these, others tell only what they have scraped. */

@@ -57,7 +57,7 @@ export interface OriginFacts {
   readonly windows: readonly StoredWindow[];
   /**
    * Spans in which a running origin knows that no owner can read some of its samples. They do not overlap. In them `totalOf` is undefined,
-   * `open` gives the rest with a warning, and `isOnAllOwners` is false. A backup has none, and members of release 0.3.0 tell of none.
+   * `open` gives the rest with a warning, and `isOnAllOwners` is false. A backup has none.
    */
   readonly unreadable: readonly PieceWindow[];
   /** The origin has none of their samples, unless a restore was told to bring them back. */
@@ -92,7 +92,7 @@ export interface SpanTotals {
   readonly all: Digest;
   /** The share of the own metrics in `all`. */
   readonly own: Digest;
-  /** The share of the state of rules, without own metrics. Release 0.3.0 does not tell it. */
+  /** The share of the state of rules, without own metrics. The lists of release 0.3.0 lack it. */
   readonly rules?: Digest;
 }
 
@@ -119,7 +119,7 @@ export interface SpanOrigin {
   /** A running origin lists its bucket for this, so a run asks once. */
   facts(): Promise<OriginFacts>;
   /**
-   * Each sample counts once. Undefined if only the pieces can tell: copies may differ, or release 0.3.0 is asked for `rules`. For `all`,
+   * Each sample counts once. Undefined if only the pieces can tell: copies may differ, or a list lacks `rules`. For `all`,
    * a span of the present catalog usually needs no samples. A backup takes days and longer spans.
    */
   totalOf(span: PieceWindow, of: keyof SpanTotals): Promise<Digest | undefined>;
@@ -132,7 +132,7 @@ export interface SpanOrigin {
 }
 
 export interface RunningOrigin extends SpanOrigin {
-  /** Adds the news durably, and returns all that the members remember. A node of release 0.3.0 remembers nothing. */
+  /** Adds the news durably, and returns all that the members remember. */
   remember(news: RunNews): Promise<Recalled>;
 }
 

@@ -1,5 +1,5 @@
 // The *list* of a backup names its pieces (docs/formats/backup.md). Writing it as complete is the commit. No list depends on another.
-// Release 0.3.0 neither writes nor reads the optional fields, except `documents`.
+// The lists of release 0.3.0 lack the optional fields, except `documents`.
 import { dayMs, TimbalaError, utf8Text } from '../base/index.ts';
 import type { Digest, PieceWindow } from '../model/index.ts';
 import { getIfThere, type ObjectStore, type StoredObject } from '../ports/index.ts';

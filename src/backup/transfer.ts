@@ -9,7 +9,7 @@ import { distinct, mayConcern, openDeletes, undecided } from './open-deletes.ts'
 import { areEqualDigests, noSamples, overlapMs, subtractDigests } from './spans.ts';
 import { withSpan } from './with-span.ts';
 
-/** Leaves the state of rules out. It has the form of a skipped delete, because members of release 0.3.0 understand that. */
+/** Leaves the state of rules out, in the form of a skipped delete. */
 const allRuleState: RememberedDelete = { id: 'rules', selectors: [ruleState], startMs: -Infinity, endMs: Infinity };
 
 export interface TransferOptions {

@@ -1,5 +1,5 @@
 // Requests of commands to the JSON API of a running node.
-import { answerFailure, type AskedNode, askNode, codedErrorIn, notReached, tooOld } from './asked-node.ts';
+import { answerFailure, type AskedNode, askNode, codedErrorIn, notReached } from './asked-node.ts';
 
 /**
  * Returns `data` of the answer. With a `body` it is a POST, which needs `role`. Throws CLUSTER_NOT_REACHED, and the errors of the node with
@@ -21,9 +21,6 @@ export async function askApi<Data>(
   const [status, text] = [answer.status, answer.body.toString()];
   if (status === 204) return undefined as Data;
   if (status === 200 && text.startsWith('{"status":"success"')) return (JSON.parse(text) as { data: Data }).data;
-  const failure =
-    status === 404
-      ? tooOld
-      : answerFailure(node, status, status === 200 ? 'is not a response from a Timbala node' : text, role);
+  const failure = answerFailure(node, status, status === 200 ? 'is not a response from a Timbala node' : text, role);
   throw codedErrorIn(status, text) ?? notReached(node, failure);
 }

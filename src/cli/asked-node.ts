@@ -1,5 +1,6 @@
 // The node to which a `timbala` command connects: its URL, log-in and certificates, and why a request to it has failed. No proxy is taken.
 import { isBug, receivedCode, TimbalaError } from '../base/index.ts';
+import { protocol, protocolHeader } from '../model/index.ts';
 import { networkReason, type OutgoingRequest, readTextSync, readTlsFiles, requestHttp } from '../node/index.ts';
 import { httpAddressVariable, tlsVariables, tokenVariables } from './command-options.ts';
 import { type Credentials, credentialsOf } from './credentials.ts';
@@ -43,7 +44,12 @@ export async function requestNode(
 ): Promise<Response> {
   return requestHttp(url + path, {
     ...request,
-    headers: { ...(credentials && { authorization: credentials.authorization() }), ...headers, ...request.headers },
+    headers: {
+      [protocolHeader]: String(protocol.own),
+      ...(credentials && { authorization: credentials.authorization() }),
+      ...headers,
+      ...request.headers,
+    },
     tls,
   });
 }
@@ -59,8 +65,6 @@ export interface NodeRequest extends OutgoingRequest {
 
 export const notReached = (node: AskedNode, failure: RequestFailure, path = ''): TimbalaError =>
   new TimbalaError('CLUSTER_NOT_REACHED', `${node.url}${path}: ${failureText(node, failure)}`);
-
-export const tooOld: RequestFailure = { reason: '404', remedy: 'name a node of release 0.3.0 or later' };
 
 /** Resolves with the whole answer, whatever its status, or with why there is none. */
 export async function tryNode(

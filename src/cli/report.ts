@@ -6,7 +6,7 @@
 import { createTar } from 'nanotar';
 import { errorMessage, secondMs, TimbalaError } from '../base/index.ts';
 import { writeTextFile } from '../node/index.ts';
-import { answerFailure, type AskedNode, errorIn, failureText, nodeAt, tooOld, tryNode } from './asked-node.ts';
+import { answerFailure, type AskedNode, errorIn, failureText, nodeAt, tryNode } from './asked-node.ts';
 import type { ProgressPorts } from './progress.ts';
 import type { ReportCommand } from './report-arguments.ts';
 
@@ -91,8 +91,7 @@ async function fetchItem(node: AskedNode, { path, contentOf, seconds }: Item): P
   const { status, body } = answer;
   if (status === 200) return contentOf(body);
   const text = body.toString();
-  if (status === 404) throw new Error(failureText(node, tooOld));
-  if (/^(?:ADMIN_DISABLED|PROFILE_RUNNING): /.test(errorIn(text))) throw new Error(errorIn(text));
+  if (/^(?:ADMIN_DISABLED|PROFILE_\w+): /.test(errorIn(text))) throw new Error(errorIn(text));
   throw new Error(failureText(node, answerFailure(node, status, text, seconds === undefined ? 'read' : 'admin')));
 }
 

@@ -1,8 +1,7 @@
 // The part of `timbala restore` that brings documents: rules and settings. A restore only adds. It names what it leaves out, and
 // `--document` brings that.
 //
-// `limits` can hide and refuse samples, so it takes the way of `timbala config set`, with the same checks. The command decides all this,
-// so that it also holds for a node of release 0.3.0.
+// `limits` can hide and refuse samples, so it takes the way of `timbala config set`, with the same checks.
 import { Comparison, type Destination, type DifferingDay, SavedOrigin, type SpanOrigin } from '../backup/index.ts';
 import { errorMessage, hasCode, TimbalaError } from '../base/index.ts';
 import {

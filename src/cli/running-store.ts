@@ -2,7 +2,7 @@
 import { RunningStore } from '../backup/index.ts';
 import { TimbalaError } from '../base/index.ts';
 import type { Clock, Random } from '../ports/index.ts';
-import { answerFailure, codedErrorIn, nodeAt, notReached, type RequestFailure, tooOld, tryNode } from './asked-node.ts';
+import { answerFailure, codedErrorIn, nodeAt, notReached, type RequestFailure, tryNode } from './asked-node.ts';
 
 /** Throws CLUSTER_NOT_REACHED if the address is invalid. */
 export function connectRunning(httpAddress: string, clock: Clock, random: Random): RunningStore {
@@ -26,7 +26,6 @@ export function connectRunning(httpAddress: string, clock: Clock, random: Random
     const text = status === 200 ? 'is not a response from a Timbala node' : body.toString();
     const coded = codedErrorIn(status, text, `${node.url}: `);
     if (coded) throw coded;
-    if (status === 404) throw notReached(node, tooOld);
     throw failed(answerFailure(node, status, text, isChange ? 'admin' : 'backup'), status >= 500 || status === 429);
   };
   return new RunningStore({ place: node.url, send, clock, random });

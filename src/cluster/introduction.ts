@@ -8,8 +8,12 @@ import { type ClusterNodeOptions, timingOf } from './options.ts';
 import { ClusterState } from './cluster-state/index.ts';
 
 const topic = 'join';
-/** What follows the header of a reply. After it comes `hasSamples`, which release 0.3.0 neither writes nor reads. */
-export const introductionDetails = struct({ acquaintances: list(text), formerCluster: optional(text) });
+/** What follows the header of a reply. */
+export const introductionDetails = struct({
+  acquaintances: list(text),
+  formerCluster: optional(text),
+  hasSamples: boolean,
+});
 
 /** A node that asks for permission to found a cluster. */
 export interface Claimant {
@@ -72,7 +76,6 @@ export function answerWithoutCluster(
         : 'not in a cluster yet',
     });
     introductionDetails.write(writer, told);
-    boolean.write(writer, told.hasSamples);
     return { kind, body: writer.copy() };
   };
 }
@@ -106,8 +109,7 @@ export async function introduce(
     return { store, clusterState: theirs, acquaintances: [], formerCluster: undefined, hasSamples: false };
   }
   if (code !== 'CLUSTER_NONE') throw new TimbalaError(receivedCode(code), `${to}: ${reason}`);
-  const details = introductionDetails.read(reader);
-  return { store, clusterState: undefined, ...details, hasSamples: reader.remaining > 0 && boolean.read(reader) };
+  return { store, clusterState: undefined, ...introductionDetails.read(reader) };
 }
 
 /** A node asks at most so many addresses before it founds a cluster. */

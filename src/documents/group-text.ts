@@ -1,6 +1,6 @@
 // The text of a group of rules, as it is stored and as the clients of Mimir's API need it.
 //
-// A stored text has only the keys that release 0.3.0 knows, because members of that release refuse others. A comment keeps what else a
+// A stored text has only the keys that every member knows, because a member refuses others. A comment keeps what else a
 // client has to read back, or it would find a change at each sync. The functions here rely on the layout in which groups are printed:
 // plain blocks, indented by two spaces. They parse nothing, so the main thread can use them for texts of any size.
 

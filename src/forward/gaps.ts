@@ -24,7 +24,7 @@ export interface ForwardGap extends GapExtent {
   readonly entry: string;
   readonly reason: GapReason;
   readonly notedMs: number;
-  /** The removed entry whose backlog it was. `reason` is then `damaged`, because release 0.6.0 must find one that it knows. */
+  /** The removed entry whose backlog it was. `reason` is then `damaged` in the file. */
   readonly formerEntry?: string;
 }
 

@@ -17,7 +17,6 @@ test('each error of a shortcut has a reason, and an unexpected one is reported a
     [ofMember('FRAGMENT_UNKNOWN'), 'old_member'],
     [ofMember('PROMQL_EXECUTION'), 'query_error'],
     [ofMember('READ_INCOMPLETE'), 'data_unreadable'],
-    [ofMember(), 'old_member'],
     [new TimbalaError('READ_SCATTERED', 'b: pairs'), 'scattered'],
     [new TimbalaError('QUERY_TOO_MUCH_MEMORY', 'much'), 'too_large'],
     [new TimbalaError('PART_CORRUPT', 'DECODE_SHORT: in part 3'), 'data_unreadable'],

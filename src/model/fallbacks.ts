@@ -75,8 +75,7 @@ const reasonsByCode: readonly (readonly [RegExp, FallbackReason])[] = [
   [/^(?:QUERY_TIMEOUT|QUERY_CANCELLED|READ_CANCELLED|RPC_CLOSED)$/, 'timeout'],
   [/^BUCKET_UNAVAILABLE$/, 'bucket_unavailable'],
   [/^(?:READ_UNSETTLED|READ_NOT_MEMBER|CLUSTER_NOT_JOINED)$/, 'cluster_changed'],
-  // Up to release 0.7.0, a member does not tell the cause of READ_NOT_SHARED.
-  [/^(?:FRAGMENT_UNKNOWN|READ_NOT_SHARED)$/, 'old_member'],
+  [/^FRAGMENT_UNKNOWN$/, 'old_member'],
   [/^FRAGMENT_|^DECODE_|^(?:ANSWER_CORRUPT|WANTED_INVALID|ASSERTION_FAILED)$/, 'bug'],
 ];
 

@@ -114,7 +114,7 @@ const escapedName = /^(?:exported_)*rule_id$/;
 const renamed = (labels: Labels, rename: (name: string) => string): [string, string][] =>
   labels.entries().map(([name, value]) => [escapedName.test(name) ? rename(name) : name, value]);
 
-/** The values of `rule_id` under which `timbala_alert_since` has the three times of an alert. 0.3.0 reads only the first. */
+/** The values of `rule_id` under which `timbala_alert_since` has the three times of an alert. */
 export const storedIdsOf = ({ id }: AlertingRule): string[] => [id, `${id}-seen`, `${id}-absent`];
 
 /** The samples from which another node goes on. */

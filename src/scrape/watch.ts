@@ -96,7 +96,7 @@ export class ScrapeWatch {
     const isDoubled =
       run &&
       !run.isGone &&
-      // A node writes these series itself until it has learnt of the job, and one of 0.4.0 always does.
+      // A node writes these series itself until it has learnt of the job.
       !isOwnMetric(run.target.storedLabels) &&
       fromMs < nowMs &&
       twinsOf(run).length === 0 &&

@@ -58,7 +58,7 @@ const events = [...watchedWork.keys(), ...alarms.keys()];
 /** The status names these causes by itself: a member that is away, starting or busy, a full disk, and a bucket that is away. */
 // prettier-ignore
 const shownCauses: readonly ErrorCode[] = [
-  'PEER_UNREACHABLE', 'PEER_TIMEOUT', 'PEER_SILENT', 'PEER_CLOSED', 'PEER_WRONG_NODE', 'PEER_OTHER_CLUSTER', 'PEER_TOO_OLD',
+  'PEER_UNREACHABLE', 'PEER_TIMEOUT', 'PEER_SILENT', 'PEER_CLOSED', 'PEER_WRONG_NODE', 'PEER_OTHER_CLUSTER',
   'PEER_STARTING', 'PEER_REPLAYING', 'PEER_CHANGED', 'PEER_DROPPED', 'PEER_BUSY', 'STORE_BUSY', 'WRITE_UNAVAILABLE',
   'CLUSTER_OTHER', 'CLUSTER_NONE', 'CLUSTER_FOUNDING', 'CLUSTER_NOT_JOINED', 'DISK_FULL', 'STORE_FULL', 'BUCKET_UNAVAILABLE',
 ];

@@ -104,7 +104,7 @@ export interface FileInForce {
   placeOf(keys: readonly string[]): string;
 }
 
-/** What a member tells the others. Later releases read it too, so fields may only be added. Release 0.4.0 tells the first two. */
+/** What a member tells the others. Later releases read it too, so fields may only be added. */
 export interface OwnProblems {
   readonly problems: readonly Problem[];
   readonly alerting: AlertingState;

@@ -18,7 +18,7 @@ import { decodeSelectors, encodeSelectors, SelectorTable } from './selectors.ts'
 
 const none: readonly TimeInterval[] = [];
 
-/** Prefix of a settled rule's id. Earlier releases treat such a rule like any other. */
+/** Prefix of a settled rule's id. */
 const settledPrefix = 'settled:';
 
 export const isSettled = ({ rule }: Tombstone): boolean => rule?.id.startsWith(settledPrefix) ?? false;

@@ -1,5 +1,5 @@
-// The record of reads as it is saved and sent (docs/formats/usage.md). Days count from 1970, in UTC. Release 0.7.0 reads the same JSON, but
-// drops the fields that are optional here.
+// The record of reads as it is saved and sent (docs/formats/usage.md). Days count from 1970, in UTC. The files of release 0.7.0 lack
+// the fields that are optional here.
 
 /** The key of what a reader of all tenants has read. It counts for each. */
 export const anyTenant = '*';

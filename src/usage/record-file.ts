@@ -14,7 +14,7 @@ export interface RecordFileOptions {
   readonly isMember: boolean;
 }
 
-/** `directory`: Disk.identity(). Release 0.7.0 leaves it out, and with it all arrivals. */
+/** `directory`: Disk.identity(). The files of release 0.7.0 lack it, and all arrivals. */
 type SavedRecord = PlainRecord & { readonly directory?: string };
 
 export class RecordFile {

@@ -10,7 +10,7 @@ export type SelectorKind = (typeof selectorKinds)[number];
 /** Of each kind. */
 const selectorsCountMax = 200;
 const selectorsBytesMax = mib;
-/** Release 0.7.0 keeps no more, and does not say when it has removed one. */
+/** The files of release 0.7.0 have no more, and do not say when one was removed. */
 const earlierBroadCountMax = 20;
 
 const bytesOfName = (name: string): number => 80 + jsonBytesOf(name);
@@ -132,7 +132,7 @@ export class TenantReads {
   merge(other: PlainReads): void {
     this.lose(other.lostDay, other.lostCause);
     const mayBeCut = other.broad.length >= earlierBroadCountMax;
-    // Release 0.7.0 removes the oldest first, so none that it has removed is newer than those that are left.
+    // Release 0.7.0 removed the oldest first, so none that it removed is newer than those that are left.
     this.#cut(other.cutDay ?? (mayBeCut ? Math.min(...other.broad.map(([, { day }]) => day)) : 0));
     for (const [name, day] of other.names) this.putName(name, day);
     for (const kind of selectorKinds) for (const [key, read] of other[kind]) this.putSelector(kind, key, read);

@@ -19,7 +19,6 @@ import {
   restarted,
   setBack,
   slowed,
-  speaking,
   stuck,
   upgraded,
   wiped,
@@ -30,6 +29,7 @@ import type { MachineRoom } from './machines.ts';
 import { ordinary, overloaded, recovered } from './overload.ts';
 import { lastingAlerts, rulesEvaluated, rulesSet } from './rule-steps.ts';
 import { type Cast, type Load, Stage } from './stage.ts';
+import { backedUp, histogramsWritten, skippedRelease, speaking } from './version-steps.ts';
 
 const smallDisk = 2;
 const lightLoad: Load = {
@@ -68,6 +68,9 @@ function upgradeOf(nodesCount: number): Course {
       upgraded(0),
       alerts.goOn(0),
       speaking(protocol.floor),
+      histogramsWritten,
+      backedUp(0, 1),
+      rulesEvaluated(0),
       killed(1, 0),
       ...all.slice(1).map(upgraded),
       speaking(protocol.own),
@@ -164,6 +167,12 @@ export const courses: Readonly<Record<string, Course>> = {
     ],
   },
   versions: upgradeOf(5),
+  floor: {
+    nodesCount: 3,
+    load: lightLoad,
+    beginsWith: '0.7.0',
+    faults: [nothing(5 * secondMs, 'all of 0.7.0'), skippedRelease, speaking(protocol.own), nothing(5 * secondMs)],
+  },
   growth: {
     nodesCount: 5,
     load: fullLoad,

@@ -2,7 +2,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hourMs, secondMs } from '../../src/base/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
-import { until } from '../fixtures/server/node.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { lastReleaseVersion, release, type ReleaseVersion } from '../support/last-release.ts';
 import { repositoryRoot } from '../support/servers.ts';
@@ -90,16 +89,6 @@ function exchanged(index: number, name: string, programOf: () => string): Fault 
 export const upgraded = (index: number): Fault => exchanged(index, 'is upgraded', () => repositoryRoot);
 export const setBack = (index: number): Fault =>
   exchanged(index, `is set back to ${lastReleaseVersion}`, () => release(lastReleaseVersion));
-
-/** This version's nodes come to say that the cluster has this version of the protocol. */
-export const speaking = (version: number): Fault => ({
-  name: `the cluster speaks version ${version}`,
-  afterMs: 0,
-  async happen({ fleet }) {
-    for (const node of fleet.members.filter(({ program }) => program === repositoryRoot))
-      await until(async () => (await node.status()).formats['protocol'] === version, `${node.name} says ${version}`);
-  },
-});
 
 async function killTogether(nodes: readonly FleetNode[], lasting: Lasting): Promise<void> {
   await Promise.all(nodes.map((node) => node.kill()));

@@ -5,21 +5,18 @@ import { stringify } from 'yaml';
 import { problemsPage } from '../../src/server/status/cluster-problems.ts';
 import { forwarding, parsedFile } from './site.ts';
 
-test('a file that an earlier release accepted is accepted, and forwards nothing', () => {
+test('a file without timbala.forward forwards nothing, and a misplaced section refuses it', () => {
   const files = [
     'remote_write: [{name: a, url: "http://a"}, {name: a, sigv4: {}, unknown: 1}, null]',
     'remote_write: text',
     'remote_writes: []',
-    'forward: [{name: a}]',
-    'forwards: 1',
-    'other: {forward: 1}',
-    'prometheus_operator_directories: []',
   ];
   for (const yaml of files) {
     const { mistake, settings } = parsedFile(yaml);
     assert.deepEqual([mistake, settings.forward.entries], [undefined, []], yaml);
   }
-  assert.match(parsedFile('forward: []').warnings.join(), /belongs below timbala/);
+  for (const name of ['forward', 'prometheus_operator_directories'])
+    assert.throws(() => parsedFile(`${name}: []`), /belongs below timbala/);
   assert.match(
     parsedFile(files[0] ?? '').settings.forward.ignored.join(),
     /line 1: .*add \{name: "a"\} to the list timbala.forward/,
@@ -57,7 +54,7 @@ test('keys that only tune Prometheus are named', () => {
   ]);
 });
 
-test('values that release 0.6.0 has ignored still load, and an invalid one is named', () => {
+test('retry_on_http_429 and send_interval have defaults, and an invalid value refuses the file', () => {
   const read = (retry_on_http_429: unknown, send_interval: unknown) => {
     const file = forwarding({ a: { queue_config: { retry_on_http_429 }, metadata_config: { send_interval } } });
     const { entries, idle } = parsedFile(stringify(file)).settings.forward;
@@ -67,11 +64,11 @@ test('values that release 0.6.0 has ignored still load, and an invalid one is na
   assert.deepEqual(read(null, null), [true, 60_000, 0]);
   assert.deepEqual(read(false, '10m'), [false, 600_000, 0]);
   assert.deepEqual(read(true, '0s'), [true, 60_000, 0]);
-  assert.deepEqual(read('perhaps', 'often'), [true, 60_000, 2]);
-  assert.deepEqual(read([false], { a: 1 }), [true, 60_000, 2]);
+  assert.throws(() => read('perhaps', '1m'), /retry_on_http_429/);
+  assert.throws(() => read(true, 'often'), /send_interval/);
 });
 
-test('members that lack an entry are named, also those of an earlier release', () => {
+test('members that lack an entry are named', () => {
   const told = (forwardNames?: string[]) => ({ problems: [], alerting: 'unneeded' as const, forwardNames });
   const { problems } = problemsPage(
     [],

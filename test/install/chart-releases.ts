@@ -98,7 +98,7 @@ suite('releases in an API server', { skip: withoutHelm || withoutApiServer }, ()
   let earlierFolder: string;
   /** The chart of 0.3.0 is the last one without accounts, security contexts and checks of the values. */
   const earlierChart = (version: ReleaseVersion = '0.3.0'): string => join(earlierFolder, version, 'deploy', 'chart');
-  const earlierVersions = ['0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', lastReleaseVersion] as const;
+  const earlierVersions = ['0.3.0', lastReleaseVersion] as const;
   const hasToken = async (release: Release): Promise<boolean> =>
     (await release.pod()).volumes?.some(({ name }) => name.startsWith('kube-api-access')) ?? false;
 
@@ -166,9 +166,8 @@ suite('releases in an API server', { skip: withoutHelm || withoutApiServer }, ()
   });
 
   test('a release of an earlier version upgrades with its values, also by --reuse-values', async () => {
-    const named = { ...earlierValues, pod: { ...earlierValues.pod, serviceAccountName: 'default' } };
     for (const { version, values } of earlierVersions.flatMap((each) =>
-      [{}, named].map((set) => ({ version: each, values: set })),
+      [{}, earlierValues].map((set) => ({ version: each, values: set })),
     )) {
       const release = await Release.prepare(server);
       const kept = async (): Promise<unknown> => {
@@ -181,7 +180,7 @@ suite('releases in an API server', { skip: withoutHelm || withoutApiServer }, ()
       assert.deepEqual(await kept(), earlier);
       release.apply(values);
       assert.deepEqual(await kept(), earlier);
-      assert.equal(await hasToken(release), 'pod' in values, 'an account that was named keeps its token');
+      assert.equal(await hasToken(release), false);
     }
   });
 

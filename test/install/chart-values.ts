@@ -8,7 +8,7 @@ export const [sizes, secured, rules, zones, demanded, watched, scraping] = block
 export const certified = { ...secured, security: { ...secured.security, clientCertificates: true } };
 /** Text that YAML or Helm would take for something else. */
 export const awkward = 'a: "b" #c {{ .d }}\n---\n e';
-/** All values that the chart of 0.3.0 had. */
+/** Values that every chart has had. */
 export const earlierValues = {
   ...certified,
   ...zones,
@@ -18,15 +18,6 @@ export const earlierValues = {
   ruleFiles: { '1': awkward },
   options: { 'http-cors-origin': awkward, 'http-admin': false, processors: 4 },
   env: [{ name: 'AWS_REGION', value: awkward }],
-  pod: {
-    annotations: { note: awkward },
-    labels: { team: 'true' },
-    imagePullSecrets: [{ name: 'registry' }],
-    nodeSelector: { disk: 'ssd' },
-    priorityClassName: 'high',
-    serviceAccountName: 'backups',
-    tolerations: [{ key: 'storage', operator: 'Exists' }],
-  },
   ingress: { host: 'metrics.example', className: 'proxy', annotations: { note: awkward }, tlsSecret: 'public' },
   serviceMonitor: {
     enabled: true,

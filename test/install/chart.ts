@@ -123,7 +123,6 @@ test('sizes and large numbers are read as Kubernetes and the nodes read them', {
 test('values add to the defaults of a pod, and to its zone', { skip: withoutHelm }, () => {
   const manifests = manifestsOf(render(everything));
   const [set = assert.fail()] = statefulSets(manifests);
-  const { pod } = earlierValues;
   const inZone = { key: 'topology.kubernetes.io/zone', operator: 'In', values: ['west-a'] };
   const term = (key: string): object => ({ matchExpressions: [{ key, operator: 'Exists' }, inZone] });
   const labelSelector = { matchLabels: { 'app.kubernetes.io/name': 'timbala' } };
@@ -141,8 +140,8 @@ test('values add to the defaults of a pod, and to its zone', { skip: withoutHelm
   assert.partialDeepStrictEqual(set.metadata, { annotations: laterValues.annotations });
   assert.partialDeepStrictEqual(set.spec.template, {
     metadata: {
-      annotations: { ...pod.annotations, ...laterValues.podAnnotations },
-      labels: { ...pod.labels, ...laterValues.podLabels },
+      annotations: laterValues.podAnnotations,
+      labels: laterValues.podLabels,
     },
     spec: {
       containers: [node, ...laterValues.extraContainers],
@@ -150,7 +149,7 @@ test('values add to the defaults of a pod, and to its zone', { skip: withoutHelm
       volumes: laterValues.extraVolumes,
       imagePullSecrets: laterValues.imagePullSecrets,
       tolerations: laterValues.tolerations,
-      nodeSelector: { ...pod.nodeSelector, ...laterValues.nodeSelector },
+      nodeSelector: laterValues.nodeSelector,
       securityContext: { runAsUser: 1_000_680_000, fsGroup: 1000 },
       topologySpreadConstraints: [{ ...demanded.topologySpreadConstraints, maxSkew: 1, labelSelector }],
       affinity: {
@@ -264,7 +263,8 @@ test('values that would give a broken or an open cluster are refused', { skip: w
     [{ ingress: { host: 'metrics.example' } }, /anyone could read, write and delete/],
     [{ ruleFiles: rules.ruleFiles }, /no node would read them/],
     [{ options: { peers: 'a' } }, /options.peers: the chart sets/],
-    [{ pod: { labels: { 'app.kubernetes.io/name': 'a' } } }, /selects its pods/],
+    [{ podLabels: { 'app.kubernetes.io/name': 'a' } }, /selects its pods/],
+    [{ pod: { nodeSelector: { disk: 'ssd' } } }, /additional properties 'pod' not allowed/],
     [{ ...zones, podLabels: { 'timbala/zone': 'a' } }, /selects its pods/],
     [{ memory: `${memoryBytesMin / 2 ** 20 - 1}Mi` }, /memory: a node needs at least/],
     [{ resources: { limits: { memory: '400M' } } }, /its limit would be 400M/],

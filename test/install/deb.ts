@@ -6,7 +6,7 @@ import { test, type TestContext } from 'node:test';
 import { hashSync } from 'bcryptjs';
 import { until } from '../fixtures/server/node.ts';
 import { command } from '../support/documented-commands.ts';
-import { release } from '../support/last-release.ts';
+import { fileOfRelease } from '../support/last-release.ts';
 import { findProgram, repositoryRoot } from '../support/servers.ts';
 import { Machine, withoutMachines } from './machine.ts';
 import { releaseFile } from './shell.ts';
@@ -22,7 +22,7 @@ async function boot(context: TestContext): Promise<Machine> {
 
 /** Makes /old.deb: today's executable with the unit and the scripts of 0.3.0. Other tests hold the formats of that release. */
 function packOld(machine: Machine): void {
-  const source = (path: string): string => readFileSync(join(release('0.3.0'), 'deploy', path), 'utf8');
+  const source = (path: string): string => fileOfRelease('0.3.0', `deploy/${path}`);
   machine.shell("dpkg-deb -R /new.deb /old; sed -i 's/^Version: .*/Version: 0.3.0/' /old/DEBIAN/control");
   machine.shell('cat > /old/usr/lib/systemd/system/timbala.service', source('timbala.service'));
   for (const name of ['postinst', 'prerm', 'postrm'])

@@ -20,10 +20,6 @@ const headers = {
 before(async () => {
   await cluster.start();
   await cluster.ready();
-  await until(
-    async () => (await clusterStatusOf(cluster.at(0))).formats?.['histograms'] === 1,
-    'all members have told that they read histograms, and so exemplars',
-  );
 });
 
 after(() => cluster.close());

@@ -67,10 +67,6 @@ async function assertAnswers(index: number, scrape: number): Promise<void> {
 }
 
 test('every node returns the histograms that any node accepted', async () => {
-  await until(
-    async () => (await clusterStatusOf(cluster.at(0))).formats?.['histograms'] === 1,
-    'all members have told that they read histograms',
-  );
   for (let scrape = 0; scrape < scrapesCount; scrape++) await write(scrape % nodes.length, scrape);
   for (const index of nodes.keys()) for (const scrape of [0, scrapesCount - 1]) await assertAnswers(index, scrape);
 });

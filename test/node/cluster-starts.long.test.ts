@@ -6,7 +6,6 @@ import { minuteMs } from '../../src/base/index.ts';
 import { encodeSymbolizedRequest } from '../fixtures/wasm/wire-symbols.ts';
 import { wrapSnappy } from '../../src/wire/index.ts';
 import { TestCluster } from '../fixtures/server/cluster.ts';
-import { clusterStatusOf, until } from '../fixtures/server/node.ts';
 import { freePorts } from '../support/ports.ts';
 
 const cluster = new TestCluster(await freePorts(3));
@@ -40,10 +39,6 @@ async function valueOf(index: number, query: string, uses: string): Promise<stri
 }
 
 test('every node finds the start timestamps that one node accepted', async () => {
-  await until(
-    async () => (await clusterStatusOf(cluster.at(0))).formats?.['histograms'] === 1,
-    'all members have told that they read histograms, and so start timestamps',
-  );
   const response = await fetch(`${cluster.at(0).url}/api/v1/write`, {
     method: 'POST',
     headers: {

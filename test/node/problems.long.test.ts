@@ -8,14 +8,14 @@ import type { ProblemsPage } from '../../src/api/index.ts';
 import { TestCluster } from '../fixtures/server/cluster.ts';
 import { until } from '../fixtures/server/node.ts';
 import { quickGroup, Scratch } from '../rules/support.ts';
-import { release } from '../support/last-release.ts';
+import { lastReleaseVersion, release } from '../support/last-release.ts';
 import { LocalNode } from '../support/local-cluster.ts';
 import { freePorts } from '../support/ports.ts';
 import { dataOf } from './limits-support.ts';
 
 const scratch = new Scratch();
 
-test('a member of release 0.3.0 is named as one that does not tell its problems, and the others tell theirs', async (t) => {
+test('the problems of all members are listed, also those of the last release', async (t) => {
   const ports = await freePorts(3);
   const peers = ports.map((port) => `127.0.0.1:${port}`);
   const nodes = await Promise.all(
@@ -25,25 +25,25 @@ test('a member of release 0.3.0 is named as one that does not tell its problems,
         directory: join(scratch.directory, `${index}`),
         gossipPort,
         peers,
-        checkout: index === 2 ? release('0.3.0') : undefined,
+        checkout: index === 2 ? release(lastReleaseVersion) : undefined,
       }),
     ),
   );
   t.after(() => Promise.all(nodes.map((node) => node.kill())));
   await Promise.all(nodes.map((node) => node.spawn()));
   await Promise.all(nodes.map((node) => node.ready(120_000)));
-  const [a, b, earlier] = nodes as [LocalNode, LocalNode, LocalNode];
+  const [a] = nodes as [LocalNode];
   const pageOf = (): Promise<ProblemsPage> => dataOf(a, 'status/problems');
   // A cluster that has just been founded still makes copies.
-  const settled = { problems: [], earlierNodes: [earlier.gossipAddress] };
-  await until(async () => isDeepStrictEqual(await pageOf(), settled), 'only the earlier member is named');
+  const settled = { problems: [], earlierNodes: [] };
+  await until(async () => isDeepStrictEqual(await pageOf(), settled), 'there is no problem');
 
   const body = JSON.stringify(quickGroup([{ alert: 'Always', expr: 'vector(1)' }], 'watch'));
   assert.equal((await fetch(`${a.url}/config/v1/rules/own`, { method: 'POST', body })).status, 202);
-  await until(async () => (await pageOf()).problems[0]?.nodes.length === 2, 'both members have the problem');
+  await until(async () => (await pageOf()).problems[0]?.nodes.length === 3, 'all members have the problem');
   assert.deepEqual(
     (await pageOf()).problems.map(({ what, nodes: names }) => [what, names]),
-    [['There are alerting rules, but no Alertmanager is configured.', [a.gossipAddress, b.gossipAddress].toSorted()]],
+    [['There are alerting rules, but no Alertmanager is configured.', peers.toSorted()]],
   );
 });
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorMessage, SeededRandom, TimbalaError } from '../../src/base/index.ts';
 import { Labels } from '../../src/model/index.ts';
-import { playedFragments, shareOf } from '../fixtures/promql/share.ts';
+import { fragmentIn, playedFragments, shareOf } from '../fixtures/promql/share.ts';
 import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import {
   evaluateFragment,
@@ -65,7 +65,7 @@ class SharedQueryable implements Queryable {
   fragments = playedFragments(async (request) => {
     const range = this.#rangeOf(request);
     const evaluate = (share: Queryable): Promise<Uint8Array> =>
-      evaluateFragment(request.encoded, range, shareOf(share, range), unlimited(), { stretchMs });
+      evaluateFragment(request.encoded, range, shareOf(share, range), unlimited(), { stretchMs }).then(fragmentIn);
     const frames = await Promise.all(this.#shares.map(evaluate));
     this.answeredCount++;
     return { ...range, frames };
@@ -122,7 +122,6 @@ function nextAsk(random: SeededRandom, text: string): Ask {
   if (random.below(2) === 0) return (queryable) => engine.instantQuery({ text, timeMs }, queryable, unlimited());
   const stepMs = pick(random, [15_000, 60_000, 47_001, 300_000]);
   const range = { text, startMs: timeMs, endMs: timeMs + stepMs * random.below(60), stepMs };
-  // Nodes of release 0.2.0 ask for all stretches at once.
   const asking = pick(random, [engine, inStretches]);
   return (queryable) => asking.rangeQuery(range, queryable, unlimited());
 }
@@ -189,7 +188,7 @@ test('an aggregation that other nodes refuse for two stretches in a row is not r
   const ask: Ask = (asked) => inStretches.rangeQuery({ ...query, lookbackDeltaMs: 30_000 }, asked, unlimited());
   let requestsCount = 0;
   const shared = new SharedQueryable(all, [all], ({ reach }) => {
-    if ([2, 4, 5].includes(++requestsCount)) throw new TimbalaError('READ_NOT_SHARED', 'not now');
+    if ([2, 4, 5].includes(++requestsCount)) throw new TimbalaError('QUERY_TIMEOUT', 'not now');
     return rangeOfSteps(reach, 0, reach.stepsCount);
   });
   assert.deepEqual(await outcome(ask, shared), await outcome(ask, all));
@@ -211,7 +210,7 @@ test('the steps that an answer lacks are requested again, and read as samples on
     const shared = new SharedQueryable(all, [all], ({ reach }) => {
       const first = (reach.startMs - dataStartMs) / stepMs;
       requested.push(`${first} to ${first + reach.stepsCount}`);
-      if (refusesEnd && first === 20) throw new TimbalaError('READ_NOT_SHARED', 'not now');
+      if (refusesEnd && first === 20) throw new TimbalaError('QUERY_TIMEOUT', 'not now');
       return reach.stepsCount === 30 ? rangeOfSteps(reach, 10, 20) : rangeOfSteps(reach, 0, reach.stepsCount);
     });
     assert.deepEqual(await outcome(ask, shared), await outcome(ask, all));

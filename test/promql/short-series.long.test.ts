@@ -12,7 +12,7 @@ import {
   type QueryValue,
 } from '../../src/promql/index.ts';
 import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
-import { playedFragments, shareOf } from '../fixtures/promql/share.ts';
+import { fragmentIn, playedFragments, shareOf } from '../fixtures/promql/share.ts';
 
 const podsCount = 150;
 /** A month. */
@@ -65,7 +65,7 @@ const cluster: Queryable = Object.assign(new MemoryQueryable(), {
   select: () => assert.fail('the owners have not aggregated'),
   fragments: playedFragments(async ({ encoded, reach }) => {
     const range = { fromMs: reach.startMs - reach.beforeMs, toMs: endMs + reach.afterMs };
-    const frames = shares.map((share) => evaluateFragment(encoded, range, shareOf(share), limited()));
+    const frames = shares.map((share) => evaluateFragment(encoded, range, shareOf(share), limited()).then(fragmentIn));
     return { ...range, frames: await Promise.all(frames) };
   }),
 } satisfies Partial<Queryable>);

@@ -1,24 +1,12 @@
 // Restricted users on five real members: with recent samples, after a restart, and beside a member of release 0.6.0, which knows no
 // selectors.
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { minuteMs, present, secondMs } from '../../src/base/index.ts';
 import { until } from '../fixtures/server/node.ts';
 import { Scratch } from '../rules/support.ts';
-import { release } from '../support/last-release.ts';
-import { LocalCluster, LocalNode } from '../support/local-cluster.ts';
-import {
-  aggregations,
-  answerOf,
-  api,
-  headersOf,
-  Oracles,
-  type Question,
-  questions,
-  unrestrictedTokens,
-  webConfig,
-} from './teams.ts';
+import { LocalCluster } from '../support/local-cluster.ts';
+import { aggregations, answerOf, api, headersOf, Oracles, type Question, questions, webConfig } from './teams.ts';
 
 const scratch = new Scratch();
 const argumentsFor = (name: string, file: object): string[] => [
@@ -141,30 +129,4 @@ test('a member that has missed samples, and has restarted, changes no answer', a
   await member.spawn();
   await member.ready();
   await oracles.assertAlike([member.url, asked], [panel(), panel(), ...aggregations]);
-});
-
-test('a member of 0.6.0 refuses to aggregate for them, and sends the samples of their selectors', async () => {
-  const member = present(cluster.nodes[4], 'a member');
-  await member.stop();
-  const older = await LocalNode.prepare({
-    label: member.label,
-    directory: join(scratch.directory, member.label),
-    gossipPort: Number(member.gossipAddress.split(':')[1]),
-    peers: cluster.nodes.map(({ gossipAddress }) => gossipAddress),
-    checkout: release('0.6.0'),
-    extraArguments: argumentsFor('older.yml', { timbala: { tokens: unrestrictedTokens } }),
-  });
-  cluster.nodes[4] = older;
-  await older.spawn();
-  await older.ready();
-  const newer = urls.slice(0, 4);
-  await until(async () => {
-    await oracles.assertAlike(newer, [panel(), ...aggregations.slice(0, 3)]);
-    return (await counterOf(/^timbala_cluster_read_fallbacks_total\{.*old_member/, newer)) > 0;
-  }, 'the older member was asked to aggregate');
-  await oracles.assertAlike(
-    newer,
-    questions.filter(([path]) => !path.startsWith('/federate')),
-    ['shop', 'overlapping', 'of-tenant'],
-  );
 });

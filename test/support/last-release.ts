@@ -1,32 +1,21 @@
-// The versions that operators upgrade from, as programs beside this one. They are taken from this repository's own history, so that
+// Earlier releases as programs beside this one. They are taken from this repository's own history, so that
 // they can run in one cluster with the checkout, and on its directories.
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { repositoryRoot } from './servers.ts';
 
-/** Commits, because a clone may lack the tags. Each release adds a line (docs/releasing.md). */
+/** Commits, because a clone may lack the tags. Each release adds a line, and removes what no test needs (docs/releasing.md). */
 const releaseCommits = {
-  /** Stores no histograms, exemplars or start timestamps. */
-  '0.1.0': 'e7a853964a585789552ae55196ca6fe854d7d718',
-  /** Calls itself 0.1.0. */
-  '0.2.0': 'ec3354e8ff599493cccfd216ddbd1f58c131248e',
+  /** Only its chart and its Debian scripts are used, because what they have installed stays. */
   '0.3.0': '2d8c8a4657ac1af05de485bd1d1a3a7a3119b3d7',
-  /** Calls itself 0.4.0-dev. */
-  '0.4.0': '351949ec4dd6e420c15e84749291e87194f1ad48',
-  /** Calls itself 0.5.0-dev. */
-  '0.5.0': 'e469fbb8006cbbf7be0a2e8c0000e105f424777e',
-  /** Calls itself 0.6.0-dev. */
-  '0.6.0': '2af770a697c3a7d8d2ddee24b36d1b7795506732',
-  /** Calls itself 0.7.0-dev. */
+  /** The newest release below the floor. */
   '0.7.0': 'eb2f49df5913381180a6cb598b1cfa4be1d16f33',
   /** Calls itself 0.8.0-dev. */
   '0.8.0': '79a47eb768e21e116c8d1fd1d9bbde66aec0f9f7',
 } as const;
 
 export type ReleaseVersion = keyof typeof releaseCommits;
-
-export const releaseVersions = Object.keys(releaseCommits) as ReleaseVersion[];
 
 export const lastReleaseVersion: ReleaseVersion = '0.8.0';
 
@@ -49,6 +38,9 @@ export function unpackRelease(version: ReleaseVersion, directory: string, ...pat
   }
   run('tar', ['-x', '-f', '-'], directory, archive);
 }
+
+export const fileOfRelease = (version: ReleaseVersion, path: string): string =>
+  run('git', ['show', `${releaseCommits[version]}:${path}`], repositoryRoot).toString();
 
 /** A release does not know KERNEL_CACHE, but takes kernels that are newer than its sources. */
 function buildKernels(version: ReleaseVersion, directory: string): void {

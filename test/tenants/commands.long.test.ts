@@ -3,33 +3,22 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { until } from '../fixtures/server/node.ts';
 import { timbala } from '../backups/support.ts';
 import { Scratch } from '../rules/support.ts';
 import { command, Shell } from '../support/documented-commands.ts';
-import { release } from '../support/last-release.ts';
-import { LocalNode } from '../support/local-cluster.ts';
-import { freePorts } from '../support/ports.ts';
 import { ServerProcess } from '../support/processes.ts';
-import { startTimbala, timbalaLaunch } from '../support/servers.ts';
-import { type CallerName, Client, outcome, webConfig } from './support.ts';
+import { startTimbala } from '../support/servers.ts';
+import { type CallerName, Client, webConfig } from './support.ts';
 
 const scratch = new Scratch();
 const shell = new Shell();
 after(() => shell.close());
 const extraArguments = [`--web-config-file=${scratch.write('web.yml', webConfig)}`];
-const meter = { __name__: 'meter' };
 const addressOf = ({ url }: ServerProcess, name: CallerName): Record<string, string> => ({
   TIMBALA_HTTP_ADDR: url.replace('://', `://${name}:${name}@`),
 });
 
-async function assertRefusedByLastRelease(directory: string): Promise<void> {
-  const older = await ServerProcess.spawn(await timbalaLaunch({ directory }, release('0.2.0')));
-  await until(() => older.exited, 'it has ended').finally(() => older.kill());
-  assert.match(readFileSync(join(directory, 'log'), 'utf8'), /MANIFEST_VERSION/);
-}
-
-test('commands act for one tenant, and release 0.2.0 refuses a directory with tenants', async (t) => {
+test('commands act for one tenant', async (t) => {
   const directories = ['first', 'second'].map((name) => join(scratch.directory, name));
   const [first, second] = (await Promise.all(
     directories.map((directory) => startTimbala({ directory, extraArguments })),
@@ -79,7 +68,7 @@ test('commands act for one tenant, and release 0.2.0 refuses a directory with te
   );
   await second.kill();
   // No bound user has asked this node: the restore has turned tenants on.
-  await assertRefusedByLastRelease(directories[1] ?? '');
+  assert.equal(readFileSync(join(directories[1] ?? '', 'data', 'MANIFEST'))[7], 3);
   const again = await startTimbala({ directory: directories[1] ?? '', extraArguments });
   t.after(() => again.kill());
   const root = new Client(again.url, 'root');
@@ -90,60 +79,4 @@ test('commands act for one tenant, and release 0.2.0 refuses a directory with te
   );
   assert.match((await new Client(again.url, 'shop').get('metadata')).text, /Of 7/);
   assert.deepEqual(await new Client(again.url, 'search').data('metadata'), {});
-  await first.kill();
-  await assertRefusedByLastRelease(directories[0] ?? '');
-});
-
-test('tenants wait until all members are upgraded, and a member that goes back gets nothing', async (t) => {
-  const ports = await freePorts(3);
-  const peers = ports.map((port) => `127.0.0.1:${port}`);
-  const prepare = async (index: number, checkout?: string): Promise<LocalNode> => {
-    const [label, gossipPort = 0] = [`member-${index}`, ports[index]];
-    const node = await LocalNode.prepare({
-      label,
-      directory: join(scratch.directory, label),
-      gossipPort,
-      peers,
-      checkout,
-      extraArguments: checkout ? [] : extraArguments,
-    });
-    t.after(() => node.kill());
-    return node;
-  };
-  const [a, b, older, upgraded] = [
-    await prepare(0),
-    await prepare(1),
-    await prepare(2, release('0.2.0')),
-    await prepare(2),
-  ];
-  await Promise.all([a, b, older].map((node) => node.spawn()));
-  await Promise.all([a, b, older].map((node) => node.ready()));
-  const shop = new Client(a.url, 'shop');
-  assert.match(
-    (await shop.write(meter, 2)).text,
-    new RegExp(`TENANTS_UNAVAILABLE.*first upgrade ${older.gossipAddress}`),
-  );
-  await until(
-    async () => outcome(await new Client(a.url, 'unbound').write(meter, 1)) === '204',
-    'others write as before',
-  );
-  await older.stop();
-  await upgraded.spawn();
-  await upgraded.ready();
-  const formats = async (): Promise<string> => (await new Client(a.url, 'operator').get('status/cluster')).text;
-  await until(async () => /"tenants":1/.test(await formats()), 'all read the format');
-  // It is away when tenants are turned on, so its directory does not keep the earlier release out.
-  await upgraded.stop();
-  await until(async () => outcome(await shop.write(meter, 2)) === '204', 'the tenant writes');
-  await older.spawn();
-  await until(
-    () => readFileSync(join(older.directory, 'log'), 'utf8').includes('record-not-read'),
-    'it has met the others',
-  );
-  await until(async () => outcome(await shop.write(meter, 3)) === '204', 'the tenant writes again');
-  assert.doesNotMatch((await new Client(older.url).get('query', { query: 'meter' })).text, /shop/);
-  await older.stop();
-  await upgraded.spawn();
-  await upgraded.ready();
-  assert.deepEqual(await new Client(upgraded.url, 'root').values('meter'), ['1', 'shop 3']);
 });

@@ -9,7 +9,7 @@ import { dayMs, present } from '../../src/base/index.ts';
 import { encodeReadRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { oneSample, until, writeBody, writeHeaders } from '../fixtures/server/node.ts';
 import { Scratch } from '../rules/support.ts';
-import { release, type ReleaseVersion } from '../support/last-release.ts';
+import { lastReleaseVersion, release, type ReleaseVersion } from '../support/last-release.ts';
 import { LocalNode } from '../support/local-cluster.ts';
 import { freePorts } from '../support/ports.ts';
 import { testRandom } from '../support/seeds.ts';
@@ -163,17 +163,21 @@ const isReadToday = (page: UsagePage, name: string): boolean =>
 function eventsOf(site: Site): Readonly<Record<number, () => unknown>> {
   const restartReason = async (): Promise<string> => (await site.fullReport(0)).tenants[0]?.restart?.reason ?? '';
   return {
-    0: () => site.start(3, '0.7.0'),
+    0: () => site.start(3, lastReleaseVersion),
     1: async () => {
       await site.read('asked0_total', 'shop', site.at(3));
       await new Client(site.at(0).url, 'shop').get('query', { query: '{job="for_earlier"}' });
       const ofEarlier = new Client(site.at(3).url, 'operator');
-      await until(async () => isReadToday(await site.fullReport(0), 'asked0_total'), 'the read of 0.7.0 is known');
-      await until(async () => (await ofEarlier.get('status/usage')).text.includes('for_earlier'), '0.7.0 has the read');
+      await until(
+        async () => isReadToday(await site.fullReport(0), 'asked0_total'),
+        'the read of the last release is known',
+      );
+      await until(
+        async () => (await ofEarlier.get('status/usage')).text.includes('for_earlier'),
+        'that release has the read',
+      );
     },
-    6: () => site.start(3, '0.6.0'),
-    8: () => until(async () => /must be upgraded/.test((await site.report(0)).lack ?? ''), 'the older member is known'),
-    9: async () => assert.match(await site.start(3).then(restartReason), /earlier release/),
+    9: () => site.start(3),
     10: () => site.start(4),
     11: async () => {
       await site.read('asked1_total', 'shop', site.at(3));
@@ -184,7 +188,7 @@ function eventsOf(site: Site): Readonly<Record<number, () => unknown>> {
       await site.at(3).stop();
       const page = await site.fullReport(0);
       assert.ok(isReadToday(page, 'asked1_total'));
-      assert.match(await restartReason(), /earlier release/);
+      assert.doesNotMatch(await restartReason(), /member has gone/);
     },
     12: () => site.start(5),
     14: () => calendar.setError('2', 400),

@@ -6,7 +6,6 @@ import type { UsagePage } from '../../src/api/index.ts';
 import { dayMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import { Scratch } from '../rules/support.ts';
-import { release, type ReleaseVersion } from '../support/last-release.ts';
 import { ServerProcess } from '../support/processes.ts';
 import { startTimbala, timbalaLaunch } from '../support/servers.ts';
 import { Client } from '../tenants/support.ts';
@@ -19,21 +18,18 @@ async function compact(url: string): Promise<void> {
   for (const action of ['flush', 'compact']) await new Client(url).send(`/internal/${action}`, { method: 'POST' });
 }
 
-test('short retention hides no unread metric, a kill keeps its age, and a revert does not', async (t) => {
+test('short retention hides no unread metric, and a kill keeps its age', async (t) => {
   const calendar = new Calendar(scratch.directory);
   const annotations = { summary: `{{ printf "in_template{pod='%s'}" $labels.pod | query | first | value }}` };
   const rules = [{ alert: 'Never', expr: 'info(in_rule) > 1', annotations }];
   const ruleFile = scratch.write('rules.yml', { groups: [{ name: 'yearly', interval: '1y', rules }] });
-  const start = (version?: ReleaseVersion) =>
-    timbalaLaunch(
-      {
-        directory: join(scratch.directory, 'reverted'),
-        config: JSON.stringify({ rule_files: [ruleFile] }),
-        environment: calendar.environmentOf('node'),
-        extraArguments: ['--retention=3d'],
-      },
-      version && release(version),
-    ).then((launch) => ServerProcess.start(launch));
+  const start = () =>
+    timbalaLaunch({
+      directory: join(scratch.directory, 'reverted'),
+      config: JSON.stringify({ rule_files: [ruleFile] }),
+      environment: calendar.environmentOf('node'),
+      extraArguments: ['--retention=3d'],
+    }).then((launch) => ServerProcess.start(launch));
   let node = await start();
   t.after(() => node.kill());
   const report = async (): Promise<UsagePage> => {
@@ -44,36 +40,17 @@ test('short retention hides no unread metric, a kill keeps its age, and a revert
     return new Client(node.url).data<UsagePage>('status/usage', { unread_days: 30 });
   };
   const unread = async (): Promise<string[]> => (await report()).metrics.map(({ metric }) => metric);
-  const restart = async (version?: ReleaseVersion): Promise<void> => {
-    await node.stop();
-    node = await start(version);
-  };
 
   for (; calendar.day < 35; await calendar.next()) {
     assert.deepEqual(await unread(), [], `on day ${calendar.day}`);
     if (calendar.day % 5 === 0) await compact(node.url);
   }
   assert.deepEqual(await unread(), ['unneeded']);
-  await restart();
+  await node.stop();
+  node = await start();
   await node.kill();
   node = await start();
   assert.deepEqual(await unread(), ['unneeded']);
-
-  await restart('0.6.0');
-  await restart();
-  const { metrics, tenants } = await report();
-  assert.deepEqual([metrics, tenants[0]?.restart?.reason], [[], 'an earlier release has run']);
-
-  await restart('0.7.0');
-  await calendar.next();
-  const rowOf = async (name: string) => {
-    await report();
-    const page = await new Client(node.url).data<UsagePage>('status/usage', { limit: 1000 });
-    return page.metrics.find(({ metric }) => metric === name);
-  };
-  assert.ok((await rowOf('in_template'))?.lastReadMs, 'release 0.7.0 opens the record');
-  await restart();
-  assert.equal((await rowOf('unneeded'))?.arrivedMs, Math.floor(calendar.nowMs / dayMs) * dayMs);
 });
 
 test('after a merge, the costs are still those of the newest day', async (t) => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { dayMs, hourMs, minuteMs, secondMs } from '../../src/base/index.ts';
 import { TestCluster } from '../fixtures/server/cluster.ts';
-import { clusterStatusOf, startTestNode, type TestNode, until } from '../fixtures/server/node.ts';
+import { startTestNode, type TestNode } from '../fixtures/server/node.ts';
 import type { SymbolizedSeries } from '../fixtures/wasm/wire-symbols.ts';
 import { encodeHistogramMessage } from '../../src/wire/index.ts';
 import { difference } from '../long-range/outcomes.ts';
@@ -87,10 +87,6 @@ before(async () => {
   single = await startTestNode();
   await Promise.all([single.node.ready, cluster.start()]);
   await cluster.ready();
-  await until(
-    async () => (await clusterStatusOf(cluster.at(0))).formats?.['census'] === 1,
-    'all members take a census',
-  );
   const all = [
     counters('plain_total', ''),
     counters('paired_total', 'a'),

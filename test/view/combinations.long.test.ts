@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { dayMs, hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { TestCluster } from '../fixtures/server/cluster.ts';
-import { clusterStatusOf, startTestNode, type TestNode, until } from '../fixtures/server/node.ts';
+import { startTestNode, type TestNode } from '../fixtures/server/node.ts';
 import { freePorts } from '../support/ports.ts';
 import { casesCount, testSeed } from '../support/seeds.ts';
 import { isSample, united, valueAt } from './model.ts';
@@ -35,9 +35,6 @@ before(async () => {
   single = await startTestNode(undefined, given);
   await Promise.all([single.node.ready, cluster.start()]);
   await cluster.ready();
-  for (const node of cluster.nodes) {
-    await until(async () => (await clusterStatusOf(node)).formats?.['histograms'] === 1, 'all members read histograms');
-  }
 });
 
 after(() => Promise.all([single.node.close(), cluster.close()]));

@@ -14,7 +14,6 @@ const cluster = new TestCluster(await freePorts(3));
 before(async () => {
   await cluster.start();
   await cluster.ready();
-  await until(async () => (await clusterStatusOf(cluster.at(0))).formats?.['histograms'] === 1, 'all read histograms');
 });
 
 after(() => cluster.close());

@@ -1,6 +1,6 @@
 {{/*
 The fields of a pod in which values meet defaults of the chart. The defaults are here and not in values.yaml, which
-`helm upgrade --reuse-values` does not read. For the same reason, any value that the chart of 0.3.0 lacked may be missing.
+`helm upgrade --reuse-values` does not read. For the same reason, any value that was added later than a release was installed may be missing.
 */}}
 
 {{/* Takes a list: a map of defaults, and a map of values that add to them or replace them. A null removes a field. */}}
@@ -81,21 +81,19 @@ imagePullPolicy: {{ . }}
 {{- toYaml $affinity }}
 {{- end }}
 
-{{/* The values that a pod takes as they are. `pod` has some of them under their names of 0.3.0. */}}
+{{/* The values that a pod takes as they are. */}}
 {{- define "timbala.plainFields" -}}
-{{- $fields := .Values.pod | default dict | deepCopy }}
+{{- $fields := dict }}
 {{- $given := pick .Values "imagePullSecrets" "initContainers" "nodeSelector" "priorityClassName" "tolerations" }}
 {{- $given = dict "annotations" .Values.podAnnotations "labels" .Values.podLabels | merge $given }}
 {{- $_ := include "timbala.accountName" . | set $given "serviceAccountName" }}
 {{- range $field, $value := $given }}
-  {{- if $value }}{{ $fields = dict $field $value | mergeOverwrite $fields }}{{ end }}
+  {{- if $value }}{{ $_ := set $fields $field $value }}{{ end }}
 {{- end }}
-{{- /* A node asks Kubernetes only for targets. But an account that was named for 0.3.0 may be there for its token. */}}
+{{- /* A node asks Kubernetes only for targets. */}}
 {{- $token := .Values.serviceAccount | default dict | dig "automountToken" nil }}
 {{- if and (or (include "timbala.hasRole" .) (include "timbala.operator" .)) (not (kindIs "bool" $token)) }}{{ $token = true }}{{ end }}
-{{- if or (kindIs "bool" $token) (not (.Values.pod).serviceAccountName) }}
-  {{- $_ := $token | default false | set $fields "automountServiceAccountToken" }}
-{{- end }}
+{{- $_ := $token | default false | set $fields "automountServiceAccountToken" }}
 {{- toJson $fields }}
 {{- end }}
 

@@ -1,5 +1,6 @@
-// Fields that were added to a member's entry after release 0.2.0 (docs/formats/record.md). They lie in the bytes that earlier
-// releases pass on unread, so members of both versions agree on the cluster state. A field with its default value takes no bytes.
+// Fields that were added to a member's entry after release 0.2.0 (docs/formats/record.md). They lie in the bytes that a
+// member passes on unread if it does not know them, so that two versions agree on the cluster state.
+// A field with its default value takes no bytes.
 import { compareBytes } from '../../base/index.ts';
 import {
   boolean,

@@ -1,5 +1,4 @@
-// The questions with which a node is filled (docs/formats/pieces.md), and their counters. They are asked only if all members
-// read the format `pieces`.
+// The questions with which a node is filled (docs/formats/pieces.md), and their counters.
 import { discardIfLarge, partitionsBytes, TimbalaError } from '../../base/index.ts';
 import { boolean, bytes, type Codec, type Encoded, integer, list, optional, struct, uvarint } from '../codec.ts';
 import { defineQuestion, type Exchange } from '../exchange.ts';

@@ -2,7 +2,7 @@
 //
 // These parts may have deleted samples, and lack newer ones. So each of their partitions needs one of two proofs: a member that has its
 // whole past has an equal digest, or a member has sent it as a piece, and the parts add nothing to that. A window without these is filled
-// as usual. Like pieces, a takeover confirms nothing. It asks only what members of release 0.3.0 answer.
+// as usual. Like pieces, a takeover confirms nothing.
 import { errorMessage, hasCode, reportIfBug } from '../../base/index.ts';
 import type { DigestOfPartition, LeftWindow, TakeoverStore } from '../../model/index.ts';
 import { digestsMax } from '../contracts.ts';

@@ -7,7 +7,7 @@ import type { PeerFailure } from '../../wire/index.ts';
 import type { NodeName, PeerFrame, ReceivedFrame } from '../contracts.ts';
 import type { ConnectionClass } from './classes.ts';
 import { closedCode, type ConnectionOptions, PeerConnection } from './connection.ts';
-import { type Obstacle, obstacleAfter } from './obstacle.ts';
+import { type Obstacle, obstacleAfter, versionRemedy } from './obstacle.ts';
 
 /** The back-off doubles with each failure in a row. The node waits between 0.5 and 1.5 times as long, at random. */
 const backoffMsMin = 50;
@@ -140,7 +140,15 @@ export class PeerLink {
     const { log, node, connectionClass } = this.#options;
     this.obstacle = obstacleAfter(cause, this.#openedMs !== undefined);
     const level = this.#levelOfEnd(cause);
-    if (level) log[level]('peer-disconnected', { node, connectionClass, address: this.#address, error: error.message });
+    const remedy = this.obstacle?.kind === 'version' && { remedy: versionRemedy };
+    if (level)
+      log[level]('peer-disconnected', {
+        node,
+        connectionClass,
+        address: this.#address,
+        error: error.message,
+        ...remedy,
+      });
     const nowMs = this.#options.clock.monotonicMs();
     this.#connection = undefined;
     this.#lastError = error;
@@ -155,7 +163,7 @@ export class PeerLink {
     const usual = cause.code === closedCode ? 'info' : 'warn';
     if (this.#openedMs !== undefined) return usual;
     const absence = (this.#absence ??= new StartGrace(this.#options.clock));
-    const mayBeStarting = this.obstacle !== undefined && this.obstacle.kind !== 'certificate';
+    const mayBeStarting = this.obstacle !== undefined && !['certificate', 'version'].includes(this.obstacle.kind);
     return absence.newLevel(mayBeStarting ? absence.level : usual);
   }
 }

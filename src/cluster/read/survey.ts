@@ -41,7 +41,6 @@ export interface Survey {
 export interface SurveyOptions {
   /** These are not asked, and count as unheard for these reasons. */
   readonly excluded?: ReadonlyMap<NodeName, Fallback>;
-  /** All members must read the format `vouchers`. */
   readonly asksVouchers?: boolean;
   /** By default, the survey waits for slow members. */
   readonly mayHedge?: boolean;

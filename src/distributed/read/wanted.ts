@@ -32,7 +32,7 @@ export interface WantedSamples extends ReadRequest {
 
 /** Requests digests of the matching samples in the segments of the read (slice-digests.ts). */
 export interface WantedDigests {
-  /** A series counts once if it matches any of these. Several need the format `selectors`. */
+  /** A series counts once if it matches any of these. */
   readonly selectors: readonly (readonly Matcher[])[];
   readonly sliceMs: number;
 }

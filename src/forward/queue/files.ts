@@ -1,4 +1,4 @@
-// The directory of the queue. Storage, snapshots and earlier releases know nothing of it.
+// The directory of the queue. Storage and snapshots know nothing of it.
 import type { Disk, DiskFile } from '../../ports/index.ts';
 
 export const queueDirectory = 'forward';

@@ -4,14 +4,7 @@ import * as z from 'zod';
 import { errorText } from '../../base/index.ts';
 import type { ConfigFile } from '../../documents/yaml/index.ts';
 import { checkHeader, checkLogIns, type FilesAndChecks, type RefuseKeys } from '../../targets/index.ts';
-import {
-  firstVersionMessage,
-  type forwardShape,
-  idleKeys,
-  remoteWriteShape,
-  signingKeys,
-  tolerantKeys,
-} from './entry-shape.ts';
+import { firstVersionMessage, type forwardShape, idleKeys, remoteWriteShape, signingKeys } from './entry-shape.ts';
 
 const entriesMax = 8;
 const reservedHeader =
@@ -102,9 +95,5 @@ function idleKeysAt(file: ConfigFile, at: readonly string[]): string[] {
   const inner = Object.entries(sections).flatMap(([name, keys]) => keys.map((key) => [name, key]));
   const valueOf = (keys: readonly string[]): unknown => file.valueAt([...at, ...keys]);
   const named = (keys: readonly string[]): string => `${file.placeOf([...at, ...keys])}: ${keys.join('.')}`;
-  const invalid = tolerantKeys.filter(([keys, shape]) => valueOf(keys) && !shape.safeParse(valueOf(keys)).success);
-  return [
-    ...[...[...entry, 'enable_http2'].map((key) => [key]), ...inner].filter(valueOf).map(named),
-    ...invalid.map(([keys]) => `${named(keys)}, because its value is invalid`),
-  ];
+  return [...[...entry, 'enable_http2'].map((key) => [key]), ...inner].filter(valueOf).map(named);
 }

@@ -27,12 +27,6 @@ export const idleKeys = {
   metadata_config: ['max_samples_per_send'],
 };
 
-/** An invalid value has no effect. */
-export const tolerantKeys = [
-  [['queue_config', 'retry_on_http_429'], flag],
-  [['metadata_config', 'send_interval'], duration],
-] as const;
-
 /** They are valid in an entry that only a Prometheus reads, so an editor must know them. */
 export const signingKeys = ['sigv4', 'azuread', 'google_iam'];
 
@@ -48,19 +42,15 @@ export const remoteWriteShape = section({
   send_native_histograms: flag.default(false),
   protobuf_message: anyText.default(firstVersionMessage),
   convert_nhcb_to_classic: flag.default(false),
-  // Release 0.6.0 has accepted any value for `send_interval` and `retry_on_http_429`, so an invalid one only means the default.
   metadata_config: section({
     send: flag.default(true),
-    send_interval: duration
-      .catch(0)
-      .transform((ms) => ms || minuteMs)
-      .default(minuteMs),
+    send_interval: duration.transform((ms) => ms || minuteMs).default(minuteMs),
     ...anyValues(idleKeys.metadata_config),
   }).prefault({}),
   queue_config: section({
     max_samples_per_send: wholeNumber.refine((count) => count > 0, 'expected at least 1').default(2000),
     sample_age_limit: duration.default(0),
-    retry_on_http_429: flag.default(true).catch(true),
+    retry_on_http_429: flag.default(true),
     ...anyValues(idleKeys.queue_config),
   }).prefault({}),
   ...logInKeys,

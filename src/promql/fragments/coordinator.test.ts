@@ -49,7 +49,7 @@ async function requestsFor(series: readonly Labels[]): Promise<string[]> {
       return stored(series).select(requests, control);
     },
     fragments: playedFragments(async ({ encoded, reach: { startMs, beforeMs, afterMs } }) => {
-      const { task = 'plain' } = decodeFragmentRequest(encoded);
+      const { task } = decodeFragmentRequest(encoded);
       asked.push(typeof task === 'string' ? task : 'leads');
       const range = { fromMs: startMs - beforeMs, toMs: startMs + afterMs };
       const frames = series.map((labels) => evaluateFragment(encoded, range, shareOf(stored([labels])), control));

@@ -59,14 +59,6 @@ for (const text of ['sum(m)', 'topk(2, m)', 'bottomk by (i) (1, m)', 'topk(0, m)
   });
 }
 
-test('a node refuses to aggregate histograms for a request without a task, as release 0.2.0 sends it', async () => {
-  const queryable = storage();
-  queryable.append(companionOf(Labels.of({ __name__: 'm', i: '0' })), Float64Array.of(timeMs), Float64Array.of(1));
-  const request = await requestOf('sum(abs(m))');
-  const answer = evaluateFragment(request.encoded, everything, shareOf(queryable), new LimitedQueryControl());
-  await assert.rejects(answer, { code: 'READ_SCATTERED' });
-});
-
 test('start timestamps do not change aggregations for other nodes', async () => {
   const queryable = storage();
   const labels = companionOf(Labels.of({ __name__: 'm', i: '0' }), 'start');

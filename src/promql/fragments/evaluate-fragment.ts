@@ -73,9 +73,9 @@ export async function evaluateFragment(
     return encodeCensus(task === 'summary' ? summaryOf(cohorts, () => control.check()) : cohorts);
   }
   const select: SeriesSelector = (asked, counted) =>
-    typeof task === 'object' ? series.led(task, asked, counted, pause) : series[task ?? 'plain'](asked, counted);
+    typeof task === 'object' ? series.led(task, asked, counted, pause) : series.alike(asked, counted);
   const frame = await aggregate(request, pushable, range, select, control, options);
-  return task ? encodeNamingFragment({ named: series.named, frame }) : frame;
+  return encodeNamingFragment({ named: series.named, frame });
 }
 
 /** A fragment of the series that `select` gives. */
@@ -105,7 +105,6 @@ async function aggregate(
   const sums = new HistogramSums(control);
   const namesTaken = new Set<string>();
   let firstStep = 0;
-  // A node of release 0.2.0 asks for all stretches at once.
   for (const stretch of stretchesOf(pushable.aggregation, grid, { lookbackDeltaMs, stretchMs })) {
     annotations.restart();
     const counted = new CountedControl(control);

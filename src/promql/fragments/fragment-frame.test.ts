@@ -130,17 +130,11 @@ test('a request has the query, its times and the position of the aggregation', (
     positionStart: 9,
     positionEnd: 15,
     reach: { startMs: -5, stepMs: 1, stepsCount: 11_000, beforeMs: 299_999, afterMs: -60_000 },
-    replicaLabels: [],
+    replicaLabels: ['prometheus_replica', 'replica'],
+    task: 'alike' as const,
   };
   const bytes = encodeFragmentRequest(request);
   assert.deepEqual(decodeFragmentRequest(bytes), request);
-  const scoped = { ...request, replicaLabels: ['prometheus_replica', 'replica'] };
-  assert.deepEqual(decodeFragmentRequest(encodeFragmentRequest(scoped)), scoped);
-  assert.deepEqual(
-    [bytes[1], encodeFragmentRequest(scoped)[1]],
-    [1, 2],
-    'only replica labels need the version that older nodes refuse',
-  );
   assert.throws(() => decodeFragmentRequest(bytes.subarray(0, -1)), TimbalaError);
   assert.throws(() => decodeFragmentRequest(Uint8Array.of(2, 9)), { code: 'FRAGMENT_UNKNOWN' });
 });

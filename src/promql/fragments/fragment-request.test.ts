@@ -10,6 +10,7 @@ const restricted: EvaluationRequest = {
   reach: { startMs: 1, stepMs: 1, beforeMs: 3, afterMs: 0, stepsCount: 1 },
   replicaLabels: [],
   tenants: ['default'],
+  task: 'alike',
   permitted: [
     [
       ['a', '=', 'b'],
@@ -33,12 +34,12 @@ const golden = [
   '02',
   '0201610001620163030164',
   '010165020166',
+  '03',
 ].join('');
 
-test('a request of a restricted user has version 5, with or without a task', () => {
+test('a request of a restricted user has version 5', () => {
   assert.equal(Buffer.from(encodeFragmentRequest(restricted)).toString('hex'), golden);
   assert.deepEqual(decodeFragmentRequest(Buffer.from(golden, 'hex')), restricted);
-  assert.deepEqual(decodeFragmentRequest(Buffer.from(`${golden}03`, 'hex')), { ...restricted, task: 'alike' });
 });
 
 test('a request whose selectors are cut off is refused', () => {

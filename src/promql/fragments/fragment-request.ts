@@ -29,8 +29,7 @@ export interface EvaluationRequest {
   readonly tenants?: Tenants;
   /** Undefined: the reader is not restricted. */
   readonly permitted?: Permitted | undefined;
-  /** Left out: aggregate all series, which must be floats without replica labels. */
-  readonly task?: Task;
+  readonly task: Task;
 }
 
 export type CensusTask = 'summary' | 'list';
@@ -42,11 +41,8 @@ const operators: readonly MatchOperator[] = ['=', '!=', '=~', '!~'];
 
 /** The first byte. Other requests between nodes begin with another one. */
 export const fragmentRequestKind = 2;
-/**
- * Version 2 adds replica labels, 3 a task, 4 tenants, and 5 the selectors of a restricted reader. The lowest one that serves is used,
- * because older nodes refuse the others.
- */
-const versions = { plain: 1, scoped: 2, withTask: 3, withTenants: 4, restricted: 5 };
+/** Version 4 adds tenants, and 5 the selectors of a restricted reader. The lowest one that serves is used. */
+const versions = { withTask: 3, withTenants: 4, restricted: 5 };
 
 export function encodeFragmentRequest(request: EvaluationRequest): Uint8Array<ArrayBuffer> {
   const {
@@ -71,18 +67,17 @@ export function encodeFragmentRequest(request: EvaluationRequest): Uint8Array<Ar
   writer.uvarint(positionEnd);
   for (const timeMs of [reach.startMs, reach.stepMs, reach.beforeMs, reach.afterMs]) writer.i64(timeMs);
   writer.uvarint(reach.stepsCount);
-  if (version >= versions.scoped) writeList(writer, replicaLabels, (name) => writer.string(name));
+  writeList(writer, replicaLabels, (name) => writer.string(name));
   if (version >= versions.withTenants)
     writeList(writer, tenants === 'all' ? [] : tenants, (name) => writer.string(name));
   if (permitted) writePermitted(writer, permitted);
-  if (task) writeTask(writer, task);
+  writeTask(writer, task);
   return writer.copy();
 }
 
-function versionOf({ replicaLabels, task, tenants = defaultTenants, permitted }: EvaluationRequest): number {
+function versionOf({ tenants = defaultTenants, permitted }: EvaluationRequest): number {
   if (permitted) return versions.restricted;
-  if (onlyTenant(tenants) !== defaultTenant) return versions.withTenants;
-  return task ? versions.withTask : replicaLabels.length > 0 ? versions.scoped : versions.plain;
+  return onlyTenant(tenants) === defaultTenant ? versions.withTask : versions.withTenants;
 }
 
 function writePermitted(writer: ByteWriter, permitted: Permitted): void {
@@ -110,7 +105,7 @@ function writeTask(writer: ByteWriter, task: Task): void {
 export function decodeFragmentRequest(bytes: Uint8Array): EvaluationRequest {
   const reader = new ByteReader(bytes);
   const [kind, version] = [reader.u8(), reader.u8()];
-  if (kind !== fragmentRequestKind || version < versions.plain || version > versions.restricted) {
+  if (kind !== fragmentRequestKind || version < versions.withTask || version > versions.restricted) {
     throw unknown(`request of kind and version ${kind},${version}`);
   }
   const query = {
@@ -130,11 +125,11 @@ export function decodeFragmentRequest(bytes: Uint8Array): EvaluationRequest {
     afterMs: reader.i64(),
     stepsCount: reader.uvarint(),
   };
-  const replicaLabels = version >= versions.scoped ? readList(reader, () => reader.string()) : [];
+  const replicaLabels = readList(reader, () => reader.string());
   const names = version >= versions.withTenants ? readList(reader, () => reader.string()) : undefined;
   const scope = names && { tenants: names.length === 0 ? ('all' as const) : names };
   const restriction = version >= versions.restricted && { permitted: readPermitted(reader) };
-  const task = version === versions.withTask || (scope && reader.remaining > 0) ? readTask(reader) : undefined;
+  const task = readTask(reader);
   if (reader.remaining > 0) throw new TimbalaError('DECODE_OVERLONG', `${reader.remaining} bytes after the request`);
   return {
     query,
@@ -145,7 +140,7 @@ export function decodeFragmentRequest(bytes: Uint8Array): EvaluationRequest {
     replicaLabels,
     ...scope,
     ...restriction,
-    ...(task && { task }),
+    task,
   };
 }
 

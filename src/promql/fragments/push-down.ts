@@ -131,6 +131,7 @@ async function pushOne(
       positionEnd: end,
       reach: whole,
       replicaLabels: [],
+      task: 'alike',
     });
     const begin: BeginSum<AggregationSum> = (range, memory) =>
       new AggregationSum(whole, pushable, range, { ...evaluation, control: memory });

@@ -4,7 +4,6 @@ import { TimbalaError } from '../../base/index.ts';
 import {
   columnOf,
   factOf,
-  isCompanion,
   type Labels,
   listWithout,
   type Matcher,
@@ -48,13 +47,6 @@ export class ShareSeries {
     this.#share = share;
     this.#replica = replica.areNamedBy(matchers) ? undefined : replica;
     this.#hidden = [valueKindLabel, ...(this.#replica?.names ?? [])];
-  }
-
-  /** All series. Throws READ_SCATTERED unless they are floats without replica labels. */
-  async plain(request: SelectRequest, control: QueryControl): Promise<readonly SelectedSeries[]> {
-    const series = await this.alike(request, control);
-    if (this.named.some(isCompanion)) throw scattered();
-    return series;
   }
 
   /** All series. Throws READ_SCATTERED unless they are of one variant, without replica labels. Other nodes may still have another. */

@@ -19,9 +19,9 @@ export interface ClusterStatusPage extends Partial<Omit<ClusterStatus, 'state' |
   readonly isReady: boolean;
   /** Why it is not ready, if its own disk or settings are the cause. */
   readonly hindrance?: string | undefined;
-  /** What is the matter now. Older versions do not send it. */
+  /** What is the matter now. A node that has not joined sends neither this nor the next three. */
   readonly health?: Assessment['health'];
-  /** The failure that the cluster can survive now. Older versions do not send this field and the next two. */
+  /** The failure that the cluster can survive now. */
   readonly tolerance?: Assessment['tolerance'];
   /** Problems and work in progress, as sentences for people. */
   readonly events?: readonly ShownEvent[];

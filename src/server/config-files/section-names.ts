@@ -4,10 +4,8 @@ import { editDistance, nearName, type TimbalaError } from '../../base/index.ts';
 import type { ConfigFile } from '../../documents/yaml/index.ts';
 import { keysAt } from '../sections.ts';
 
-/** Those below `timbala`. */
-const ownKeys = Object.keys(keysAt('timbala'));
-/** In another place, these refuse a file. The newer ones only cause a warning there, because release 0.5.0 accepted such a file. */
-export const ownSections = ownKeys.filter((name) => name !== 'forward' && name !== 'prometheus_operator_directories');
+/** The sections below `timbala`. In another place, they refuse a file. */
+export const ownSections = Object.keys(keysAt('timbala'));
 
 const keysOf = (value: unknown): string[] => (typeof value === 'object' && value !== null ? Object.keys(value) : []);
 
@@ -20,14 +18,14 @@ export const ignoredKeys = {
 /** Such sections hold anchors for others. */
 const isSpare = (name: string): boolean => /^(?:x-|[._])/.test(name);
 
-/** The keys at the top and in `global` that neither Prometheus nor Timbala knows. Release 0.4.0 ignored them, so they refuse no file. */
+/** The keys at the top and in `global` that neither Prometheus nor Timbala knows. They refuse no file. */
 export function unknownKeysIn(file: ConfigFile): TimbalaError[] {
   const top = ['timbala', 'global', ...Object.keys(keysAt('top')), ...ignoredKeys.top];
   const global = [...Object.keys(keysAt('global')), ...ignoredKeys.global];
   const adviceFor = (name: string, known: readonly string[]): string => {
     if (top.includes(name)) return 'it belongs at the top, so remove its indentation';
     if (global.includes(name)) return 'it belongs below global';
-    if (ownKeys.includes(name)) return 'it belongs below timbala';
+    if (ownSections.includes(name)) return 'it belongs below timbala';
     const near = nearName(name, known);
     return near
       ? `write ${near}`

@@ -1,7 +1,14 @@
 // The checks for every HTTP route: access, tenants, requests from pages of other origins, overload, memory of bodies, and metrics.
 // A handler gets only requests that passed them, and its errors become answers. Every request for an `admin` or `rules` route is logged.
 import type { Gate } from '../../access/index.ts';
-import { answeringErrors, ApiError, errorAnswer, refuseRestrictions, toApiError } from '../../api/index.ts';
+import {
+  answeringErrors,
+  ApiError,
+  errorAnswer,
+  refuseOldCommand,
+  refuseRestrictions,
+  toApiError,
+} from '../../api/index.ts';
 import { mib, type Span } from '../../base/index.ts';
 import { defaultTenant, onlyTenant, tenantsText } from '../../model/index.ts';
 import type { Clock, HttpAnswer, HttpHandler, HttpRequest, HttpRoute, Log } from '../../ports/index.ts';
@@ -99,6 +106,8 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
     let refused = notLetIn ?? refusal(request, access, guards);
     try {
       refuseIfRestricted(caller, route);
+      // A package asks the running node, whatever its release, whether it may stop.
+      if (access !== 'public') refuseOldCommand(request, false);
       // Also if the role is missing: a command that may only write learns its tenant from the answer.
       if (who) caller = choose(caller, request, route.tenancy, guards.tenantSwitch.isOn);
       if (access === 'read' || access === 'backup') refuseRestrictions(request.queryText);

@@ -7,7 +7,7 @@ export interface ScrapingMember {
   readonly name: string;
   /** Empty if it has none. */
   readonly zone: string;
-  /** Undefined if it has not told them: it is down, or runs 0.4.0. */
+  /** Undefined if it has not told them. */
   readonly jobs: MemberJobs | undefined;
 }
 

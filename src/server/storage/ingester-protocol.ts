@@ -86,7 +86,7 @@ export type CompactorHandlers = {
   readonly wantRetention: (wanted: WantedRetention) => Promise<void>;
   /** Resolves when no part contains deleted samples any more. */
   readonly cleanDeleted: (argument: undefined) => Promise<void>;
-  /** Resolves when earlier releases refuse the directory. */
+  /** Resolves when MANIFEST says that tenants are on. */
   readonly allowTenants: (argument: undefined) => Promise<void>;
   /** See Expiry.limitPresent. */
   readonly limitPresent: (timeMs: number) => void;

@@ -1,5 +1,5 @@
-// Turns tenants on, for ever. Earlier releases would show the series of all tenants to everybody. So before the first of these series is
-// stored, the cluster and each data directory get versions that those releases refuse.
+// Turns tenants on, for ever. That changes what requests see, so the cluster state and the MANIFEST of each data directory record it
+// before the first series of a tenant is stored.
 import { errorMessage, reportIfBug, TimbalaError } from '../../base/index.ts';
 import type { Log } from '../../ports/index.ts';
 
@@ -31,7 +31,7 @@ export class TenantSwitch {
     this.#isSaved = true;
   }
 
-  /** The cluster state has it. That file keeps earlier releases out already, so a failure may wait for the next call. */
+  /** The cluster state has it. That file is the record that counts, so a failure may wait for the next call. */
   noteHeard(): void {
     this.#isOn = true;
     if (!this.#isSaved) this.#save().catch(reportIfBug);
@@ -55,6 +55,6 @@ export class TenantSwitch {
   async #saveOnce(): Promise<void> {
     await this.#options.inDirectory();
     this.noteSaved();
-    this.#options.log.info('tenants-on', { consequence: 'earlier releases no longer open this data directory' });
+    this.#options.log.info('tenants-on');
   }
 }

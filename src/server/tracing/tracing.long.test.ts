@@ -8,7 +8,6 @@ import type { TopQueries } from '../../api/index.ts';
 import type { HttpRequest } from '../../ports/index.ts';
 import { TestCluster } from '../../../test/fixtures/server/cluster.ts';
 import {
-  clusterStatusOf,
   oneSample,
   postWrite,
   startTestNode,
@@ -68,7 +67,6 @@ test('a collector gets one trace per query with spans of all three nodes, and on
     await cluster.ready();
     const first = cluster.at(0);
     // A node asks for spans only after a connection has shown that the other one can send them.
-    await until(async () => (await clusterStatusOf(first)).formats?.['spans'] !== undefined, 'all nodes are connected');
     const [write, query] = [traceId('a'), traceId('b')];
     const body = writeBody([oneSample({ __name__: 'traced' }, Date.now(), 1)]);
     const written = await postWrite(first.url, body, { ...writeHeaders, traceparent: traceparent(write) });

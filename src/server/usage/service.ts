@@ -13,7 +13,7 @@ import { type NodeRoute, route } from '../route.ts';
 const surveyGapMs = 10 * minuteMs;
 const rowsDefault = 100;
 const rowsMax = 100_000;
-/** Scripts for release 0.7.0 ask for so few days, and get the metrics that are unread at all. */
+/** A request for so few days gets the metrics that are unread at all. */
 const askedDaysMin = 30;
 
 export interface UsageServiceOptions extends RecordFileOptions, RecordExchangeOptions {

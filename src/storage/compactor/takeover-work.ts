@@ -1,7 +1,7 @@
 // The compactor's share in taking over the parts of lost stores (model/takeover.ts). The protocols decide whether a window is right.
 //
 // The objects stay where they are, and this store's registration says that it needs them, as that of a copy of a data directory does. It
-// says so before anything is fetched. A committed part is an ordinary moved part, for earlier releases too.
+// says so before anything is fetched. A committed part is an ordinary moved part.
 //
 // The numbers of the lost store's deletes mean nothing here. So a part gets one of two: that which this store had before it fetched the
 // part, or 0, for which every delete hides what it matches.

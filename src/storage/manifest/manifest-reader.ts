@@ -13,10 +13,7 @@ export const manifestPath = 'MANIFEST';
 export const copyPath = 'MANIFEST.copy';
 /** The version follows. */
 const magic = new TextEncoder().encode('TMBLMAN');
-/**
- * All versions have the same format. A directory gets version 2 with its first histogram, which earlier releases would lose, and version 3
- * when tenants are turned on, whose series they would show to everybody.
- */
+/** All versions have the same format. Version 1 is only read, and has no histograms. Version 3 says that tenants are on. */
 export const manifestVersions = { plain: 1, withHistograms: 2, withTenants: 3 } as const;
 const versionMax = manifestVersions.withTenants;
 const fileIdAt = magic.length + 1;

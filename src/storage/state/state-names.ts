@@ -16,7 +16,7 @@ export const stateFiles = {
   documents: { name: 'documents', isInSnapshots: true, refusesNewer: false },
   backupMemory: { name: 'backup-memory', isInSnapshots: true, refusesNewer: false },
   backupId: { name: 'backup-id', isInSnapshots: false, refusesNewer: false },
-  // Release 0.3.0 takes all of backup-id for the id, so the rest has its own file.
+  // All of backup-id is the id, so the rest has its own file.
   backupRuns: { name: 'backup-runs', isInSnapshots: false, refusesNewer: false },
   retentionSize: { name: 'retention-size', isInSnapshots: false, refusesNewer: false },
   retentionOption: { name: 'retention-option', isInSnapshots: false, refusesNewer: false },

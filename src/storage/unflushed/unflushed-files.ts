@@ -1,5 +1,5 @@
 // The files in unflushed/. Each has the records of series that a flush could not write, within one window of the longest kind. Queries
-// can't read them, and warn instead. Earlier releases leave the directory alone.
+// can't read them, and warn instead.
 //
 // A delete or drop is applied to them before MANIFEST may forget it.
 import { errorMessage, lowerBound, reportIfBug } from '../../base/index.ts';

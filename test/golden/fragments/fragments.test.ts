@@ -148,13 +148,13 @@ holds<Fragment>(
 const ofTenantsHex = requestHex.replace('02 03', '02 04');
 holds(
   'a request for all tenants',
-  `${ofTenantsHex} 00`,
-  { ...request, tenants: 'all' },
+  `${ofTenantsHex} 00 03`,
+  { ...request, tenants: 'all', task: 'alike' },
   encodeFragmentRequest,
   decodeFragmentRequest,
 );
 holds(
-  'a request for two tenants, with a task',
+  'a request for two tenants',
   `${ofTenantsHex} 02 0161 0162 03`,
   { ...request, tenants: ['a', 'b'], task: 'alike' },
   encodeFragmentRequest,

@@ -64,11 +64,7 @@ const matchers = [new Matcher('__name__', '=', 'm'), new Matcher('place', '!=', 
 
 /** docs/formats/peer.md and gossip.md. */
 const ofProtocols: Readonly<Record<string, Example>> = {
-  'gossip metadata': example(
-    { clusterId, stateHash, peerAddress: 'a:7947', formats: { samples: 1, record: 2 } },
-    encodeMetadata,
-    (bytes) => structuredClone(decodeMetadata(bytes)),
-  ),
+  'gossip metadata': example({ clusterId, stateHash, peerAddress: 'a:7947' }, encodeMetadata, decodeMetadata),
   opening: example(
     {
       versionMin: 1,
@@ -155,7 +151,11 @@ const ofProtocols: Readonly<Record<string, Example>> = {
     asked: [{ partition: 513, range: { first: 1, last: 200 }, digests: [{ windowStartMs: fromMs, ...digest }] }],
   }),
   'compare reply': ofCodec(messages.compareReply, { differing: [undefined, [fromMs, toMs]] }),
-  introduction: ofCodec(introductionDetails, { acquaintances: ['b:7947', 'c:7947'], formerCluster: clusterId }),
+  introduction: ofCodec(introductionDetails, {
+    acquaintances: ['b:7947', 'c:7947'],
+    formerCluster: clusterId,
+    hasSamples: true,
+  }),
   report: ofCodec(reportCodec, {
     isReplayed: true,
     heldCount: 40_000,
@@ -262,6 +262,7 @@ const ofReads: Readonly<Record<string, Example>> = {
       positionStart: 4,
       positionEnd: 10,
       replicaLabels: [],
+      task: 'alike',
       reach: { startMs: fromMs + 1, stepMs: 30_000, stepsCount: 241, beforeMs: 299_999, afterMs: -2 },
     },
     encodeFragmentRequest,

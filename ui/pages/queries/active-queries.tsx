@@ -18,8 +18,7 @@ interface ActiveQuery extends AskedQuery, SteadyRow {
   readonly startTime: string;
   readonly execQueueTime: number;
   readonly waitingFor?: keyof WaitSeconds;
-  /** Behind a load balancer, an older member may answer without it. */
-  readonly waitTime?: WaitSeconds;
+  readonly waitTime: WaitSeconds;
   readonly evalTotalTime: number;
   readonly samplesRead: number;
   readonly httpRequest: QuerySender;
