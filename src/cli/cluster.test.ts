@@ -128,31 +128,23 @@ test('a URL may have HTTPS, a path, and a log-in', async () => {
   await assert.rejects(secret, ({ message }: Error) => /neither HOST:PORT/.test(message) && !message.includes('cret'));
 });
 
-test('warnings about the room come before the change, and a node of 0.6.0 gets no parameter that it would refuse', async (t) => {
+test('warnings about the room come before the change', async (t) => {
   const events: string[] = [];
-  let isOlder = false;
   const server = createServer(({ method, url = '' }, response) => {
     if (method === 'POST') events.push(url.replace('/api/v1/admin/cluster/', ''));
-    else if (isOlder) response.statusCode = 404;
     response.end(JSON.stringify({ data: { warnings: ['The disk of b would fill.'] } }));
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   t.after(() => server.close());
   const httpAddress = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   const command = { kind: 'cluster', action: 'decommission', node: '', httpAddress, isForced: false } as const;
-  for (isOlder of [false, true])
-    await runClusterCommand({ ...command, allowsFullDisk: true }, (text) => events.push(text));
-  assert.deepEqual(events, [
-    'The disk of b would fill.\n',
-    'decommission?force=false&allow_full_disk=true',
-    `The room on the other nodes is unknown, because the node at ${httpAddress} runs an earlier version.\n`,
-    'decommission?force=false',
-  ]);
+  await runClusterCommand({ ...command, allowsFullDisk: true }, (text) => events.push(text));
+  assert.deepEqual(events, ['The disk of b would fill.\n', 'decommission?force=false&allow_full_disk=true']);
 });
 
-test('may-stop waits for a yes, gives the reason for a no, and also works with a node of 0.2.0', async () => {
+test('may-stop waits for a yes, gives the reason for a no, and takes no other answer for one', async () => {
   const members = ['a', 'b', 'c'].map((name) => ({ ...member, name, isSelf: name === 'a', presence: 'here' }));
-  let tolerance = { level: 'none', text: 'No node may fail: b is being rebuilt.' };
+  const tolerance = { level: 'none', text: 'No node may fail: b is being rebuilt.' };
   let answers: string[] = [];
   const server = createServer(({ url }, response) => {
     if (url === '/-/may-stop') response.end(answers.shift() ?? 'Not Found\n');
@@ -166,9 +158,7 @@ test('may-stop waits for a yes, gives the reason for a no, and also works with a
     answers = ['no\n', 'no\n', 'yes\n'];
     await assert.rejects(run(command), needed);
     assert.match(await run({ ...command, waitMs: hourMs }), /may stop/);
-    await assert.rejects(run(command), needed);
-    tolerance = { level: 'full', text: 'Any one node may fail.' };
-    assert.match(await run(command), /may stop/);
+    await assert.rejects(run(command), /CLUSTER_NOT_REACHED.*Not Found/);
   } finally {
     await new Promise((resolve) => server.close(resolve));
   }

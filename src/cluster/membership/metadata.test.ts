@@ -19,7 +19,7 @@ test('decoded metadata equals the encoded one, even if a later version has added
     fc.property(metadata, fc.uint8Array({ maxLength: 50 }), (given, later) => {
       const encoded = encodeMetadata(given);
       const extended = Uint8Array.of(...encoded, ...later);
-      for (const bytes of [encoded, extended]) assert.deepEqual(decodeMetadata(bytes), given);
+      for (const bytes of [encoded, extended]) assert.deepEqual(decodeMetadata(bytes), { ...given });
     }),
   );
 });
