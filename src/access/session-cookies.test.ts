@@ -18,7 +18,7 @@ test('sites on other ports or paths of one host get other cookies, and the brows
     assert.match(each, /^timbala-session-\w+=new; Max-Age=1; HttpOnly; SameSite=Lax; Secure$/);
 });
 
-test('a logout ends every session of this installation, also one of release 0.7.0, and none of another', () => {
+test('a logout ends every session of this installation, also one without a suffix, and none of another', () => {
   const request = requestWith({
     cookie: 'timbala-session-1=foreign; other=own; timbala-session=own; timbala-session-2=own',
   });

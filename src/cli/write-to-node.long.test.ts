@@ -65,13 +65,6 @@ test('a write follows a redirect, and takes no page of a proxy for a success', a
   await assert.rejects(writeToNode(page, body, new SystemClock()), /200 is not a Timbala node's response/);
 });
 
-test('what a node of an older release has skipped is counted, and no cause is guessed', async (t) => {
-  const skipped = { 'x-timbala-skipped-samples': '7' };
-  const older = nodeAt(await startProxy(t, (_request, answer) => answer.writeHead(204, skipped).end()));
-  const [{ samplesCount, text } = assert.fail()] = await writeToNode(older, body, new SystemClock());
-  assert.match(`${samplesCount} ${text}`, /^7 this release of the node does not report the reason/);
-});
-
 suite('a refusal by TLS', { skip: hasOpenssl ? false : 'SKIPPED, NOT PROVED: no openssl' }, () => {
   const certificates = new TestCertificates();
   const path = (name: string): string => join(certificates.directory, name);

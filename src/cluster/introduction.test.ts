@@ -49,18 +49,6 @@ test('a node without a cluster names itself and the nodes that it asks', async (
   assert.deepEqual(heard, [undefined, { store: 's2', address: 'c:1' }]);
 });
 
-test('an answer of release 0.3.0, which is a byte shorter, counts as that of an empty node', async () => {
-  const { links } = answering({ isRefusing: false, acquaintances: [], formerCluster: undefined, hasSamples: true });
-  const older: PeerLinks = {
-    ...links,
-    request: async (...asked) => {
-      const reply = await links.request(...asked);
-      return { ...reply, body: reply.body.slice(0, -1) };
-    },
-  };
-  assert.equal((await introduce(older, 'n', 1)).hasSamples, false);
-});
-
 test('a node that is about to join a cluster does not answer as one without', async () => {
   const { links } = answering({ isRefusing: true, acquaintances: [], formerCluster: undefined, hasSamples: false });
   await assert.rejects(introduce(links, 'n', 1), (error) => hasCode(error, 'CLUSTER_FOUNDING'));

@@ -102,10 +102,9 @@ test("a node with files of its own keeps to them, and a tenant's restore brings 
   assert.equal(await hasLimits(node), false);
 });
 
-test('the node leaves limits out, and removes marks, if a command of 0.3.0 sends all documents', async (t) => {
+test('the node leaves limits out, and removes marks, if a command sends all documents', async (t) => {
   const [{ origin }, node] = [await saved(t, 1), await start(t)];
   const connect = ({ url }: TestNode) => connectRunning(url, new SystemClock(), new SystemRandom());
   assert.equal(await connect(node).storeDocuments(await connect(origin).documents()), 2);
   assert.doesNotMatch(await run('config list', node), /limits|config-file/);
-  assert.match(JSON.stringify(node.log.lines), /documents-not-restored.*limits/);
 });

@@ -3,7 +3,6 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hourMs, mib, secondMs, windowMs } from '../../src/base/index.ts';
-import { withoutKnownBugs } from '../support/internal-errors.ts';
 import { release, type ReleaseVersion } from '../support/last-release.ts';
 import { Checker } from './checker.ts';
 import { compareCopies } from './copies.ts';
@@ -185,6 +184,6 @@ export class Stage {
 function setAsideBy({ name, dataDirectory, process: { logFile } }: FleetNode): string[] {
   const files = readdirSync(dataDirectory, { recursive: true, encoding: 'utf8' });
   const aside = files.filter((file) => /damaged|corrupt|aside|unreadable/i.test(file));
-  const errors = withoutKnownBugs(readFileSync(logFile, 'utf8')).match(/^.*"level":"error".*$/gm) ?? [];
+  const errors = readFileSync(logFile, 'utf8').match(/^.*"level":"error".*$/gm) ?? [];
   return [...aside.map((file) => `${name} has set ${file} aside`), ...errors.map((line) => `${name} says ${line}`)];
 }

@@ -8,7 +8,7 @@ import { PrometheusApi } from '../support/prometheus-api.ts';
 import type { Finding } from './findings.ts';
 import type { Server } from './servers.ts';
 
-/** Releases before 0.5.0 have no event for bugs, and often log only the message. */
+/** A bug may also show only in the message of another event. */
 const bugTexts = [
   /"internal-error"|\b(?:Type|Range|Reference)Error\b|ASSERTION_FAILED/,
   /Cannot (?:read|set) properties|is not (?:a function|iterable)|cannot be converted/,

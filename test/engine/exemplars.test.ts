@@ -47,9 +47,6 @@ test('exemplars are read back from memory, the WAL, parts and a merge, each once
     exemplarOf(2, { timestampMs: startMs - 3 * hourMs }),
   ]);
   assert.deepEqual([written, rejections], [{ samples: 1, histograms: 0, exemplars: 3 }, []]);
-  const manifest = new Uint8Array(8);
-  world.disk.open('MANIFEST', 'read').read(manifest, 0);
-  assert.equal(manifest[7], 2, 'earlier releases leave the directory alone');
   const expected = ['1 0.5 {} 0', '1 1 {trace_id="t0"} 0', `2 2 {trace_id="t0"} ${-3 * hourMs}`];
   assert.deepEqual(await found(world), expected);
   assert.deepEqual(await found(world, { ...everything, startMs: startMs - 1 }), expected.slice(0, 2));

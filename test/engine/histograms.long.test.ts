@@ -116,17 +116,10 @@ suite('histograms in the storage', () => {
     }
   });
 
-  test('a delete removes them, and earlier releases refuse the directory', async () => {
+  test('a delete removes them', async () => {
     const world = await openWorld(new SimDisk());
-    const version = (): number => {
-      const header = new Uint8Array(8);
-      world.disk.open('MANIFEST', 'read').read(header, 0);
-      return header[7] as number;
-    };
     await write(world, body([{ series: 1, timestampMs: startMs, bits: 7n }]));
-    assert.equal(version(), 1);
     for (let scrape = 0; scrape < 20; scrape++) await write(world, scrapeBody(scrape));
-    assert.equal(version(), 2);
     await world.clock.runUntil(deleteSeries(world, '.+', timeOf(0), timeOf(9)));
     await assertHolds(world, 10, 20);
     await flush(world);

@@ -56,16 +56,9 @@ const expected = (first: number, end: number): object =>
 test('start timestamps are read back from memory, the WAL and parts, but only by queries that ask for them', async () => {
   let world = await openWorld(new SimDisk());
   const write = (body: Uint8Array) => world.clock.runUntil(world.storage.ingester.write(body, 2));
-  const version = (): number => {
-    const header = new Uint8Array(8);
-    world.disk.open('MANIFEST', 'read').read(header, 0);
-    return header[7] as number;
-  };
   await write(scrapes(0, 10));
-  assert.equal(version(), 1, 'earlier releases can read what has none');
   const { written, rejections } = await write(scrapes(0, 50));
   assert.deepEqual([written, rejections], [{ samples: 100, histograms: 0, exemplars: 0 }, []]);
-  assert.equal(version(), 2);
   const assertHolds = async (end: number): Promise<void> => {
     const first = [end, expected(10, end)] as [number, object];
     assert.deepEqual(

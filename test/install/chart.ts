@@ -264,7 +264,7 @@ test('values that would give a broken or an open cluster are refused', { skip: w
     [{ ruleFiles: rules.ruleFiles }, /no node would read them/],
     [{ options: { peers: 'a' } }, /options.peers: the chart sets/],
     [{ podLabels: { 'app.kubernetes.io/name': 'a' } }, /selects its pods/],
-    [{ pod: { nodeSelector: { disk: 'ssd' } } }, /additional properties 'pod' not allowed/],
+    [{ pod: { nodeSelector: { disk: 'ssd' } } }, /pod.nodeSelector: this value is gone/],
     [{ ...zones, podLabels: { 'timbala/zone': 'a' } }, /selects its pods/],
     [{ memory: `${memoryBytesMin / 2 ** 20 - 1}Mi` }, /memory: a node needs at least/],
     [{ resources: { limits: { memory: '400M' } } }, /its limit would be 400M/],

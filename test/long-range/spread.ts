@@ -57,7 +57,7 @@ export class SpreadStore {
       cancel: () => undefined,
       unpin: () => undefined,
       countFallback: () => undefined,
-      // This plan has no rounds of agreement, like a cluster with an older member.
+      // This plan has no rounds of agreement.
       ownership: () => undefined,
     } satisfies Handlers);
     this.#main = new RpcPeer(workerEnd);

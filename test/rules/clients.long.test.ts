@@ -164,7 +164,7 @@ test('Grafana finds the state of a group by the filters of Mimir, and pages thro
   assert.deepEqual(paged, await found({}));
 });
 
-test('a sync of mimirtool or Alloy reads back what it wrote, and members of 0.3.0 know all that is stored', async () => {
+test('a sync of mimirtool or Alloy reads back what it wrote, and only the usual keys are stored', async () => {
   const namespace = `alloy/monitoring/${'kube-prometheus-stack-'.repeat(4)}rules/0f3c5e7a-9b1d-4f60-82a4-c6e8f0b2d4e6`;
   const settings = [
     '',

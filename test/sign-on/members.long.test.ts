@@ -1,5 +1,4 @@
-// Restricted users on five real members: with recent samples, after a restart, and beside a member of release 0.6.0, which knows no
-// selectors.
+// Restricted users on five real members: with recent samples, and after a restart.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { minuteMs, present, secondMs } from '../../src/base/index.ts';

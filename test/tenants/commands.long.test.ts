@@ -1,4 +1,4 @@
-// The file and the commands of docs/operating/tenants.md on real processes, and earlier releases beside tenants.
+// The file and the commands of docs/operating/tenants.md on real processes.
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

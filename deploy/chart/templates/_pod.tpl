@@ -83,6 +83,9 @@ imagePullPolicy: {{ . }}
 
 {{/* The values that a pod takes as they are. */}}
 {{- define "timbala.plainFields" -}}
+{{- range $name, $value := .Values.pod }}
+  {{- if $value }}{{ fail (printf "pod.%s: this value is gone. The upgrade notes of 0.9.0 name the one that replaces it" $name) }}{{ end }}
+{{- end }}
 {{- $fields := dict }}
 {{- $given := pick .Values "imagePullSecrets" "initContainers" "nodeSelector" "priorityClassName" "tolerations" }}
 {{- $given = dict "annotations" .Values.podAnnotations "labels" .Values.podLabels | merge $given }}

@@ -64,7 +64,7 @@ test('a member that declines an aggregation tells the code of the cause', async 
   const { stage } = await clusterOf(5);
   for (const [causeCode, reason] of [
     ['PARTIAL_INEXACT', 'inexact'],
-    [undefined, 'old_member'],
+    ['FRAGMENT_UNKNOWN', 'old_member'],
   ] as const) {
     for (const { state } of stage.cluster.nodes) {
       state.store.read = () => {

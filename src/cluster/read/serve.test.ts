@@ -26,8 +26,8 @@ function serverOf(frames: ServedStore['read']) {
     dropped,
     open: (signal?: AbortSignal) =>
       ask(
-        'read',
-        { fromMs: 0, toMs: 1, wanted: new Uint8Array(), segments: [{ partitions: Uint8Array.of(1) }] },
+        'read-named',
+        { fromMs: 0, toMs: 1, wanted: new Uint8Array(), segments: [{ partitions: { name: '', listed: [0] } }] },
         'a',
         signal,
       ),

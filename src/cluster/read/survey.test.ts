@@ -39,7 +39,11 @@ function surveyorOf(silent: ReadonlySet<string>, afterwards: (asked: readonly st
       return {
         store: name,
         topologyHash: 'topology',
-        body: { isReplaying: false, dropsCount: 0, epoch: 1, unchanged: [], layers: [] },
+        body: {
+          emptiedCount: 0,
+          marks: { isReplaying: false, dropsCount: 0, epoch: 1, unchanged: [], layers: [] },
+          changes: [],
+        },
       };
     },
   };

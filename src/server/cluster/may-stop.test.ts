@@ -14,7 +14,6 @@ function mayStopAs(self: Partial<MemberHealth>, others = [other, other]): boolea
 test('in a cluster in trouble, only a node that takes no part anyway may stop', () => {
   assert.equal(mayStopAs({ presence: 'here' }), false);
   assert.equal(mayStopAs({ presence: 'here', state: 'leaving' }), false, 'it is not ready, but still has samples');
-  assert.equal(mayStopAs({}), false, 'release 0.1.0 tells no presence');
   assert.equal(mayStopAs({ presence: 'starting' }), true);
   assert.equal(mayStopAs({ state: 'left' }), true);
   assert.equal(mayStopAs({ isSelf: false }), true, 'another store has its name');

@@ -9,7 +9,7 @@ import { RulePublisher } from './rule-publisher.ts';
 
 function cluster(names = 'abc') {
   const world = new SimWorld(1);
-  const [dead, older] = [new Set<string>(), [] as string[]];
+  const dead = new Set<string>();
   const members = new Map<string, { documents: DocumentSet; publisher: RulePublisher }>();
   for (const name of names) {
     const documents = new DocumentSet(undefined, async () => undefined);
@@ -20,7 +20,6 @@ function cluster(names = 'abc') {
       askOthers: async () => ({
         replies: others().map(([other, each]) => [other, each.publisher.hashes]),
         unheard: [...dead],
-        older,
       }),
       async spread(change) {
         await change();
@@ -51,7 +50,7 @@ function cluster(names = 'abc') {
       .documents.present.map(({ text }) => text.trim())
       .join(' ');
   }
-  return { mount, member, dead, older };
+  return { mount, member, dead };
 }
 
 test('a member that lags takes nothing back, also when it publishes another file', async () => {
@@ -98,15 +97,9 @@ test('a file that is bad or briefly away keeps its groups, but an object that is
   assert.equal(await mount('a', {}, 2 * minuteMs), '');
 });
 
-test('rules wait for older members, outlast own rule files, and end when no member follows the Operator', async () => {
-  const { mount, member, older } = cluster();
-  older.push('d');
-  assert.deepEqual(
-    [await mount('abc', { x: 'x1' }), member('a').publisher.hindrance],
-    ['', 'd must first be upgraded'],
-  );
-  older.pop();
-  assert.equal(await mount('', {}, minuteMs), 'x1');
+test('rules outlast own rule files, and end when no member follows the Operator', async () => {
+  const { mount, member } = cluster();
+  assert.equal(await mount('abc', { x: 'x1' }), 'x1');
   await new FilePublisher(member('a').documents, true).publish(
     { global: [], rules: [] },
     { spread: (change) => change() },

@@ -104,7 +104,10 @@ test('MANIFEST: commits produce the golden file, and the reader reads it', () =>
   manifest.commit({ add: [part, { ...part, id: 2 }], flushed: { ingester: 0, generation: 9 } });
   manifest.commit({ addTombstones: [{ seq: 1, startMs: 10, endMs: 20, fingerprints: new Uint8Array(16).fill(0xef) }] });
   manifest.commit({ remove: [1], sizeHorizonMs: -3 });
-  const golden = compareGolden('manifest/MANIFEST', contents(disk, 'MANIFEST'));
+  // The golden file has version 1, which is no longer written, and differs in nothing else.
+  const written = contents(disk, 'MANIFEST');
+  assert.equal(written[7], 2);
+  const golden = compareGolden('manifest/MANIFEST', written.with(7, 1));
   const { state, damage } = Manifest.open({ ...options, disk: diskWith('', 'MANIFEST', golden) });
   assert.deepEqual([...state.parts.values()], [{ ...part, id: 2 }]);
   assert.deepEqual([state.flushedGenerations.get(0), state.sizeHorizonMs, state.tombstones.get(1)?.endMs], [9, -3, 20]);
