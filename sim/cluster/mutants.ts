@@ -125,7 +125,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'a join without confirmations': { case: joinedAcrossSplit, decisions: { isJoinConfirmed: () => true } },
   'a quorum of one': { decisions: { quorum: () => 1 } },
   'a frame under an old dictionary': { store: { ignoresDictionaries: true }, keepsDictionaries: true },
-  'a forgotten delete': { firstSeed: 6, store: { forgetsDeletes: true } },
+  'a forgotten delete': { case: correctedWhileAway, store: { forgetsDeletes: true } },
   'a deleted value sent as new': { case: deletedWhileSent, decisions: { areSentAfter: () => true } },
   'a delete applied again': { case: correctedWhileAway, store: { forgetsSettled: true } },
   'a corrected value deleted with the wrong one': { case: correctedWhileAway, store: { takesWhileSettling: true } },
