@@ -7,8 +7,9 @@ import { ApiError, errorAnswer, type ProviderLogIn, toApiError } from '../api/in
 import type { HttpAnswer, HttpRequest, Random, Workers } from '../ports/index.ts';
 import type { SignOn, SignOnPorts } from './oidc/sign-on.ts';
 import { Passwords } from './passwords.ts';
-import type { Identity, Role } from './permissions.ts';
+import type { Identity } from './permissions.ts';
 import { RateLimiter } from './rate-limiter.ts';
+import type { Role } from './roles.ts';
 import { replaceSession, type BrowserSession, sessionCookiesOf, type Site } from './session-cookies.ts';
 import { Sessions } from './sessions.ts';
 import { hasLogIn, type WebConfig } from './web-config.ts';

@@ -10,9 +10,7 @@ import {
   tenantNameExpected,
   type Tenants,
 } from '../model/index.ts';
-
-/** `admin` includes the others. `write` adds samples, but can't read any. */
-export type Role = 'read' | 'write' | 'backup' | 'rules' | 'admin';
+import { type Role, roleNames } from './roles.ts';
 
 export interface Permissions {
   readonly roles: readonly Role[];
@@ -38,7 +36,7 @@ const restriction = selectorShape.refine(
 );
 
 export const permissionKeys = {
-  roles: z.array(z.enum(['read', 'write', 'backup', 'rules', 'admin']), rolesExpected).min(1, rolesExpected),
+  roles: z.array(z.enum(roleNames), rolesExpected).min(1, rolesExpected),
   tenants: z
     .array(
       z.string(tenantNameExpected).refine((name) => name === '*' || isTenantName(name), tenantNameExpected),

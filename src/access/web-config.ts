@@ -9,7 +9,8 @@ import type { Permitted, Tenants } from '../model/index.ts';
 import type { HttpTls } from '../ports/index.ts';
 import { ConfigFile, numberOf } from '../documents/yaml/index.ts';
 import { oidcSection, type OidcSettings, oidcSettingsOf } from './oidc-config.ts';
-import { checkRestriction, type Identity, permissionKeys, type Role, seriesExpected } from './permissions.ts';
+import { checkRestriction, type Identity, permissionKeys, seriesExpected } from './permissions.ts';
+import type { Role } from './roles.ts';
 
 export interface ApiToken extends Identity {
   readonly sha256: string;

@@ -147,6 +147,8 @@ test('the help of a node begins with the few options that most people need, and 
   assert.deepEqual(beginning.match(/(?<=^ {2}--)[\w-]+/gm), [
     'data-directory',
     'http-bind-addr',
+    'key-file',
+    'allow-anonymous',
     'web-config-file',
     'config-file',
     'scrape',

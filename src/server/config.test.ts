@@ -13,6 +13,8 @@ test('defaults: port 9080 on every interface, ten years, advertised under the ho
     externalUrl: undefined,
     configFile: undefined,
     isScraping: false,
+    keyFile: undefined,
+    anonymousRoles: undefined,
     webConfigFile: undefined,
     httpCorsOrigin: '.*',
     httpHostNames: [],
@@ -38,7 +40,8 @@ test('defaults: port 9080 on every interface, ten years, advertised under the ho
 });
 
 test('peers or a gossip address make a node a cluster member', () => {
-  const clusterOf = (given: Parameters<typeof parseConfig>[0]) => parseConfig(given, 'box').cluster;
+  const clusterOf = (given: Parameters<typeof parseConfig>[0]) =>
+    parseConfig({ 'key-file': 'k', ...given }, 'box').cluster;
   assert.deepEqual(clusterOf({ peers: 'a, b:7950,[::1]:7951', zone: 'z' }), {
     gossipBind: { host: '', port: 7946 },
     gossipAdvertise: { host: 'box', port: 7946 },
@@ -48,7 +51,7 @@ test('peers or a gossip address make a node a cluster member', () => {
       { host: '::1', port: 7951 },
     ],
     zone: 'z',
-    gossipKeyFile: undefined,
+    allowsPlainPeers: false,
     peerTls: undefined,
   });
   const alone = clusterOf({ 'gossip-bind-addr': '127.0.0.1:7946', 'gossip-advertise-addr': 'me:80' });
@@ -59,7 +62,7 @@ test('peers or a gossip address make a node a cluster member', () => {
 
 test('a node advertises its own address among the peers, unless an option says otherwise', () => {
   const hostOf = (given: Parameters<typeof parseConfig>[0], own: readonly string[]) =>
-    parseConfig({ peers: '10.0.0.1,10.0.0.2', ...given }, 'box', own).cluster?.gossipAdvertise.host;
+    parseConfig({ peers: '10.0.0.1,10.0.0.2', 'key-file': 'k', ...given }, 'box', own).cluster?.gossipAdvertise.host;
   assert.equal(hostOf({}, ['127.0.0.1', '10.0.0.2']), '10.0.0.2');
   assert.equal(hostOf({}, ['10.0.0.3']), 'box');
   assert.equal(hostOf({ 'gossip-bind-addr': ':7950' }, ['10.0.0.2']), 'box', 'of another port');
@@ -69,11 +72,41 @@ test('a node advertises its own address among the peers, unless an option says o
 
 test('keys and certificates are files, and those of TLS are only valid together', () => {
   const given = { peers: 'a', 'gossip-key-file': 'k', 'peer-tls-cert': 'c', 'peer-tls-key': 'p', 'peer-tls-ca': 'a' };
-  const { gossipKeyFile, peerTls } = parseConfig(given, 'box').cluster ?? {};
-  assert.deepEqual([gossipKeyFile, peerTls], ['k', { certificate: 'c', key: 'p', authority: 'a' }]);
+  const { keyFile, cluster } = parseConfig(given, 'box');
+  assert.deepEqual([keyFile, cluster?.peerTls], ['k', { certificate: 'c', key: 'p', authority: 'a' }]);
   for (const name of ['peer-tls-cert', 'peer-tls-key', 'peer-tls-ca'] as const) {
     assert.throws(() => parseConfig({ ...given, [name]: '' }, 'box'), /OPTION_INVALID: .*give all three, or none/);
     assert.throws(() => parseConfig({ [name]: 'x' }, 'box'), /OPTION_INVALID/, 'of a single node, too');
+  }
+});
+
+test('the key has two names, which must not name two files', () => {
+  assert.equal(parseConfig({ 'key-file': 'k' }, 'box').keyFile, 'k');
+  assert.equal(parseConfig({ 'key-file': 'k', 'gossip-key-file': 'k' }, 'box').keyFile, 'k');
+  assert.throws(() => parseConfig({ 'key-file': 'k', 'gossip-key-file': 'l' }, 'box'), /give only one/);
+});
+
+test('--allow-anonymous takes roles or none, and peers', () => {
+  const parsed = (text: string): unknown => {
+    const { anonymousRoles, cluster } = parseConfig({ 'allow-anonymous': text, peers: 'a', 'key-file': 'k' }, 'box');
+    return [anonymousRoles, cluster?.allowsPlainPeers];
+  };
+  assert.deepEqual(parsed('write, read'), [['read', 'write'], false]);
+  assert.deepEqual(parsed('peers,admin'), [['admin'], true]);
+  assert.deepEqual(parsed('peers'), [undefined, true]);
+  assert.deepEqual(parsed('none'), [[], false]);
+  assert.deepEqual(parsed(''), [undefined, false]);
+  for (const text of ['true', 'all', 'reed', 'none,read']) assert.throws(() => parsed(text), /OPTION_INVALID/, text);
+});
+
+test('a member that other machines can reach needs a key, or must allow anonymous peers', () => {
+  const at = (address: string, more = {}) => parseConfig({ 'gossip-bind-addr': address, ...more }, 'box');
+  for (const address of ['127.0.0.2:7946', '[::1]:7946', 'localhost:7946']) at(address);
+  for (const address of [':7946', '10.0.0.1:7946', '127.example:7946']) {
+    assert.throws(() => at(address), /ACCESS_NOT_CHOSEN.*--key-file.*--allow-anonymous=peers,admin,/s, address);
+    assert.throws(() => at(address, { 'web-config-file': 'w' }), /--allow-anonymous=peers, /);
+    at(address, { 'key-file': 'k' });
+    at(address, { 'allow-anonymous': 'peers' });
   }
 });
 
@@ -101,7 +134,13 @@ test('options accept the spellings that people use', () => {
   assert.deepEqual(retention('1d 12H'), [dayMs + 12 * hourMs, undefined]);
   assert.deepEqual(retention('180m'), [3 * hourMs, undefined]);
   assert.deepEqual(retention('2048M'), [10 * yearMs, 2 * gib]);
-  const typed = { 'log-level': 'WARN', 'http-bind-addr': ':80 ', 'http-advertise-addr': ' ', peers: 'a,b\r' };
+  const typed = {
+    'log-level': 'WARN',
+    'http-bind-addr': ':80 ',
+    'http-advertise-addr': ' ',
+    peers: 'a,b\r',
+    'allow-anonymous': 'peers\r',
+  };
   const { logLevel, httpBind, cluster } = parseConfig(typed, 'box');
   assert.deepEqual([logLevel, httpBind.port, cluster?.peers.length], ['warn', 80, 2]);
 });

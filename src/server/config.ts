@@ -1,4 +1,5 @@
 // The configuration of a node: option texts from the command line and the environment, checked and parsed.
+import type { Role } from '../access/index.ts';
 import type { InterfaceFiles } from '../api/index.ts';
 import type * as z from 'zod';
 import { TimbalaError, withoutPassword } from '../base/index.ts';
@@ -13,8 +14,8 @@ export interface ClusterConfig {
   /** Gossip addresses of possible members. If there are none, this node founds a cluster. */
   readonly peers: readonly HostPort[];
   readonly zone: string;
-  /** Undefined: gossip is not encrypted. */
-  readonly gossipKeyFile: string | undefined;
+  /** `peers` of --allow-anonymous: members without the key are accepted. */
+  readonly allowsPlainPeers: boolean;
   /** Undefined: connections between nodes are not encrypted. */
   readonly peerTls: PeerTlsFiles | undefined;
 }
@@ -47,6 +48,10 @@ export interface NodeConfig {
   readonly httpAdvertise: HostPort;
   /** URL of the proxy through which browsers reach this node. */
   readonly externalUrl: URL | undefined;
+  /** Of --key-file, under either name. */
+  readonly keyFile: string | undefined;
+  /** The roles of --allow-anonymous. Empty for `none`, and undefined if it has neither. */
+  readonly anonymousRoles: readonly Role[] | undefined;
   /** Undefined: HTTP without TLS and without a log-in. */
   readonly webConfigFile: string | undefined;
   readonly configFile: string | undefined;
@@ -81,7 +86,7 @@ export interface NodeConfig {
 }
 
 /**
- * Throws OPTION_INVALID, which names the first invalid option. If no address is advertised and the node listens on
+ * Throws ACCESS_NOT_CHOSEN, and OPTION_INVALID, which names the first invalid option. If no address is advertised and the node listens on
  * every interface, it advertises the address of `peers` that is also in `ownAddresses`, because other nodes use it
  * already. If there is none, it advertises `hostName`.
  */
@@ -110,6 +115,17 @@ export function parseConfig(
   const self = peers.find(({ host, port }) => port === gossipBind.port && ownAddresses.includes(host));
   const peerTls = peerTlsFiles(parse('peer-tls-cert'), parse('peer-tls-key'), parse('peer-tls-ca'));
   const isClustered = peers.length > 0 || given['gossip-bind-addr'] !== undefined;
+  const keyFile = keyFileOf(parse('key-file'), parse('gossip-key-file'));
+  const { roles: anonymousRoles, allowsPeers } = parse('allow-anonymous');
+  if (isClustered && !isLoopback(gossipBind.host) && keyFile === undefined && !allowsPeers) {
+    const words = ['peers', ...(anonymousRoles ?? (parse('web-config-file') ? [] : ['admin']))].join();
+    throw new TimbalaError(
+      'ACCESS_NOT_CHOSEN',
+      `any machine that reaches ${formatHostPort(gossipBind)} could join this cluster, and read and delete its data. Choose one:\n` +
+        '  --key-file=FILE, for a new cluster. Run timbala key create FILE once, and copy the file to all members\n' +
+        `  --allow-anonymous=${words}, for a cluster that runs without a key. It stays as open as it is`,
+    );
+  }
   return {
     dataDirectory: parse('data-directory'),
     httpBind,
@@ -117,6 +133,8 @@ export function parseConfig(
     externalUrl: parse('web-external-url'),
     configFile: parse('config-file'),
     isScraping: parse('scrape'),
+    keyFile,
+    anonymousRoles,
     webConfigFile: parse('web-config-file'),
     httpCorsOrigin: parse('http-cors-origin'),
     httpHostNames: parse('http-host-names'),
@@ -144,13 +162,21 @@ export function parseConfig(
           },
           peers,
           zone: parse('zone'),
-          gossipKeyFile: parse('gossip-key-file'),
+          allowsPlainPeers: allowsPeers,
           peerTls,
         }
       : undefined,
     given,
     variableOptions,
   };
+}
+
+function keyFileOf(path: string | undefined, ofEarlierName: string | undefined): string | undefined {
+  if (path === undefined || ofEarlierName === undefined || path === ofEarlierName) return path ?? ofEarlierName;
+  throw new TimbalaError(
+    'OPTION_INVALID',
+    '--gossip-key-file is the earlier name of --key-file; give only one of them',
+  );
 }
 
 /**
@@ -171,6 +197,9 @@ function peerTlsFiles(
     '--peer-tls-cert, --peer-tls-key and --peer-tls-ca: give all three, or none',
   );
 }
+
+/** Other names do not count, because they may resolve to any address. */
+export const isLoopback = (host: string): boolean => /^(?:localhost|::1|(?:::ffff:)?127(?:\.\d+){3})$/i.test(host);
 
 export function formatHostPort({ host, port }: HostPort): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;

@@ -2,6 +2,7 @@
 // variables and the checks come from this table. A new option needs a decision record that explains why no constant
 // suits everyone.
 import * as z from 'zod';
+import { type Role, roleNames } from '../access/index.ts';
 import {
   dayMs,
   errorMessage,
@@ -209,6 +210,25 @@ function parseHostNames(text: string, context: z.RefinementCtx): string[] {
   return names;
 }
 
+export interface AnonymousOption {
+  /** What a request without a credential may do. Undefined: the option has neither roles nor `none`. */
+  readonly roles: readonly Role[] | undefined;
+  readonly allowsPeers: boolean;
+}
+
+function parseAnonymous(text: string, context: z.RefinementCtx): AnonymousOption {
+  const words = text.split(',').flatMap((each) => each.trim() || []);
+  const roles = roleNames.filter((role) => words.includes(role));
+  const known = [...roleNames, 'peers', 'none'];
+  if (!words.every((each) => known.includes(each)))
+    context.addIssue(`expected some of ${known.join(', ')}, separated by commas`);
+  if (words.includes('none') && roles.length > 0) context.addIssue('give either roles or none');
+  return {
+    roles: roles.length > 0 || words.includes('none') ? roles : undefined,
+    allowsPeers: words.includes('peers'),
+  };
+}
+
 /** Series that differ in one of these are different series, even if one server has scraped them. */
 const identifyingLabels = ['__name__', '__type__', '__unit__', 'job', 'instance', 'le', 'quantile'];
 const reservedLabels = [tenantLabel, valueKindLabel];
@@ -298,6 +318,24 @@ export const options = {
     defaultText: '',
     help: 'address at which browsers reach the node through a proxy, such as https://metrics.example/timbala',
   },
+  'key-file': {
+    group: 'usual',
+    schema: optionalPath,
+    placeholder: 'FILE',
+    defaultText: '',
+    help:
+      'a key from timbala key create. HTTP then needs a token, and members need the same key. ' +
+      'With several lines, the first is used and all are accepted. Reloaded on SIGHUP',
+  },
+  'allow-anonymous': {
+    group: 'usual',
+    schema: word.transform(parseAnonymous),
+    placeholder: 'ROLE,…',
+    defaultText: '',
+    help:
+      'what anyone on the network may do without a credential: read, write, rules, backup, admin or none. ' +
+      'peers admits members without the key',
+  },
   'web-config-file': {
     group: 'usual',
     schema: optionalPath,
@@ -377,7 +415,7 @@ export const options = {
     schema: optionalPath,
     placeholder: 'FILE',
     defaultText: '',
-    help: 'gossip encryption keys, one per line in base64. The first key encrypts, and any of them can decrypt. Reloaded on SIGHUP',
+    help: 'the earlier name of --key-file',
   },
   'peer-tls-cert': {
     group: 'peer-security',

@@ -10,7 +10,7 @@ import type { ClusterStatus } from '../../src/cluster/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { nextLanesOption } from '../support/lanes.ts';
 import { type LaunchOptions, ServerProcess } from '../support/processes.ts';
-import { repositoryRoot } from '../support/servers.ts';
+import { openToAll, repositoryRoot } from '../support/servers.ts';
 import type { Journal } from './journal.ts';
 import type { Cut, Machine, MachineRoom } from './machines.ts';
 
@@ -98,7 +98,8 @@ export class FleetNode {
     const [command = '', ...commandArguments] = [...prefix, ...node];
     // The log must not go to a disk that is full.
     const logFile = `${directory}.log`;
-    return { name: this.name, command, commandArguments, url: this.url, readyPath: '/-/ready', logFile };
+    const environment = openToAll;
+    return { name: this.name, command, commandArguments, environment, url: this.url, readyPath: '/-/ready', logFile };
   }
 
   /** Starts the process; `ready` says when it may be asked. */

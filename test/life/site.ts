@@ -109,6 +109,7 @@ export class Site {
         'config-file': paths.config,
         retention: `${days}d`,
         ...(this.isCluster && { 'gossip-bind-addr': `${machine.host}:7946`, ...(isOwn && { peers }) }),
+        'allow-anonymous': this.plan.hasTenants ? 'peers' : 'peers,admin',
         ...(this.plan.hasTenants && { 'web-config-file': paths.web }),
       },
       machine.host,

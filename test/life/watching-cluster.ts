@@ -95,6 +95,7 @@ export class WatchingCluster {
       'http-bind-addr': `${member.host}:9080`,
       'gossip-bind-addr': `${member.host}:7946`,
       peers: this.members.map(({ host }) => `${host}:7946`).join(),
+      'allow-anonymous': 'peers,admin',
       'config-file': paths.config,
       scrape: 'on',
     };

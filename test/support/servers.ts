@@ -10,6 +10,9 @@ import { type LaunchOptions, ServerProcess } from './processes.ts';
 
 export const repositoryRoot = fileURLToPath(new URL('../..', import.meta.url));
 
+/** Opens a node on another address than loopback. The release before ignores this variable, but would refuse the flag. */
+export const openToAll = { TIMBALA_ALLOW_ANONYMOUS: 'peers,admin' };
+
 /** A program by path, or by name on PATH; undefined where it is missing. */
 export function findProgram(nameOrPath: string): string | undefined {
   const candidates = nameOrPath.includes('/')

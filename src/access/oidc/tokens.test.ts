@@ -13,7 +13,7 @@ import { InlineWorkers } from '../../server/inline-workers.ts';
 import type { ThreadPorts } from '../../server/role.ts';
 import { Gate } from '../gate.ts';
 import type { OidcSettings } from '../oidc-config.ts';
-import type { Role } from '../permissions.ts';
+import type { Role } from '../roles.ts';
 import { parseWebConfig } from '../web-config.ts';
 import { Provider } from './provider.ts';
 

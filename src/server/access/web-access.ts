@@ -21,10 +21,9 @@ const strictness: Readonly<Record<HttpTls['clients'], number>> = {
   verified: 2,
 };
 
-type Surroundings = Pick<NodeConfig, 'externalUrl' | 'cluster'>;
+type Surroundings = Pick<NodeConfig, 'externalUrl' | 'cluster' | 'keyFile'>;
 
-const lacksSharedKey = ({ cluster }: Surroundings): boolean =>
-  cluster !== undefined && cluster.gossipKeyFile === undefined;
+const lacksSharedKey = ({ cluster, keyFile }: Surroundings): boolean => cluster !== undefined && keyFile === undefined;
 
 function loginObstacle(node: Surroundings): string | undefined {
   if (!node.externalUrl)

@@ -19,7 +19,7 @@ export const authenticates = (access: Access): boolean =>
 
 /** `address`: where HTTP listens. Returns undefined if every reachable port asks for a log-in or a key. */
 export function openPort(
-  { cluster }: Pick<NodeConfig, 'cluster'>,
+  { cluster, keyFile }: Pick<NodeConfig, 'cluster' | 'keyFile'>,
   address: HttpServer['address'],
   access: Access,
 ): OpenPort | undefined {
@@ -34,9 +34,9 @@ export function openPort(
     };
   }
   // Without a log-in for HTTP, the ports for other nodes are open on purpose, too.
-  if (!cluster || (cluster.gossipKeyFile !== undefined && cluster.peerTls)) return undefined;
+  if (!cluster || (keyFile !== undefined && cluster.peerTls)) return undefined;
   const lacking = [
-    ...(cluster.gossipKeyFile === undefined ? ['--gossip-key-file'] : []),
+    ...(keyFile === undefined ? ['--gossip-key-file'] : []),
     ...(cluster.peerTls ? [] : ['--peer-tls-cert, --peer-tls-key and --peer-tls-ca']),
   ];
   return {

@@ -87,7 +87,7 @@ test('a healthy node has no problems, and each problem has a remedy', () => {
     [{ residentBytes: 21 }, /more memory than its limit/, /--memory/],
     [{ queryWorkersDiedCount: 1 }, /once since the start/, /query-worker-died/],
     [
-      { openPort: openPort({ cluster: undefined }, { host: '::', port: 1 }, undefined) },
+      { openPort: openPort({ cluster: undefined, keyFile: undefined }, { host: '::', port: 1 }, undefined) },
       /^There is no authentication/,
       /^Define users/,
     ],

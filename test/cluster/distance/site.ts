@@ -8,6 +8,7 @@ import { hourMs, minuteMs, present, secondMs } from '../../../src/base/index.ts'
 import type { ClusterStatus } from '../../../src/cluster/index.ts';
 import { until, writeHeaders } from '../../fixtures/server/node.ts';
 import { ServerProcess } from '../../support/processes.ts';
+import { openToAll } from '../../support/servers.ts';
 import { type MatrixEntry, PrometheusApi } from '../../support/prometheus-api.ts';
 import { AgedClock } from '../aged-clock.ts';
 import type { SlowLink } from './links.ts';
@@ -86,7 +87,7 @@ export class DistantSite {
         readyPath: '/-/ready',
         readyTimeoutMs: 5 * minuteMs,
         logFile: `${directory}.log`,
-        environment,
+        environment: { ...environment, ...openToAll },
       });
     };
     const site = new DistantSite(name, await Promise.all(links.map(start)), clock);
