@@ -110,6 +110,9 @@ export const gateFiles = [
 
   // Nobody reads or changes more than their role and tenant allow, also through a real browser.
   'src/server/access/access.long.test.ts',
+  'src/server/access/every-route.long.test.ts',
+  'src/server/access/tokens.long.test.ts',
+  'test/backups/tokens.long.test.ts',
   'src/server/routes.long.test.ts',
   'src/storage/ingester/metadata-store.long.test.ts',
   'test/e2e/web-page.long.test.ts',

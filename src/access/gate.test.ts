@@ -9,7 +9,8 @@ import type { HttpRequest } from '../ports/index.ts';
 import { InlineWorkers } from '../server/inline-workers.ts';
 import type { ThreadPorts } from '../server/role.ts';
 import { Gate } from './gate.ts';
-import { parseWebConfig, type WebConfig } from './web-config.ts';
+import { parseWebConfig } from './web-config.ts';
+import type { WebConfig } from './web-settings.ts';
 
 /** `password`: of the user `reader`, which is left out without one. */
 function configOf(password?: string): WebConfig {

@@ -1,6 +1,13 @@
-export { Gate, type GatePorts } from './gate.ts';
+export { AnonymousClients } from './anonymous-clients.ts';
+export { type Admission, Gate, type GatePorts } from './gate.ts';
+export { KeyCredentials } from './key-credential.ts';
 export type { PasswordHandlers } from './passwords.ts';
 export type { Identity } from './permissions.ts';
 export { type Role, roleNames } from './roles.ts';
 export { noSession, sessionCookiesOf } from './session-cookies.ts';
-export { hasLogIn, isWebConfig, parseWebConfig, type WebConfig } from './web-config.ts';
+export { checkStart, logInConflict, servesOwnMachine, whoCanConnect } from './start-check.ts';
+export { apiTokenOf, checkedToken, type StoredToken, tokenChange, tokenPrefix, tokensIn } from './stored-tokens.ts';
+export { type ApiToken, hasLogIn, noWebConfig, type WebConfig } from './web-settings.ts';
+
+/** A node without a web configuration file does not load its parser. */
+export const loadWebConfig = () => import('./web-config.ts');

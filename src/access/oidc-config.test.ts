@@ -6,7 +6,8 @@ import { Ajv } from 'ajv';
 import { parse as parseYaml } from 'yaml';
 import { webSchemaFile, webSchemaText } from '../../scripts/config-schema/json-schema.ts';
 import { blocksOf, pages } from '../../test/support/documented-commands.ts';
-import { hasLogIn, isWebConfig, parseWebConfig } from './web-config.ts';
+import { isWebConfig, parseWebConfig } from './web-config.ts';
+import { hasLogIn } from './web-settings.ts';
 
 const parse = (yaml: string) => parseWebConfig(yaml, 'web.yml', (path) => (path === 'empty' ? '\n' : `<${path}>\n`));
 const validate = new Ajv({ allowUnionTypes: true }).compile(JSON.parse(readFileSync(webSchemaFile, 'utf8')));
@@ -94,7 +95,7 @@ test('braces without quotes are explained, and no error advises to remove a rest
     [ofGrant('claims: {a: b, groups: ""}, roles: [read]'), /is empty, so the grant would match more people/],
     [ofGrant('claims: {groups:shop}, roles: [read]'), /expected a colon, a space and one value/],
     [ofGrant('claims: {groups: shop, bank}, roles: [read]'), /claims\.bank: .*write a grant for each value/],
-    [`${carol}timbala:\n  roles:`, /every user would be admin/],
+    [`${carol}timbala:\n  roles:`, /every user could read and write/],
     [`${carol}timbala:\n  tenants:`, /limited to its tenants/],
     ['timbala: {tokens: []}', /anyone could read/],
     ['tls_server_config: {client_auth_type: ""}', /no client would be asked/],
@@ -124,7 +125,7 @@ test('an error names its line and its remedy', () => {
   const grants = `[${'{claims: {a: b}, roles: [read]},'.repeat(1001)}]`;
   const mistakes: readonly (readonly [string, RegExp])[] = [
     [ofCarol('{dave: [m]}'), /line 4: timbala\.series\.dave: there is no such user/],
-    [ofCarol('{carol: [m]}', '{}'), /timbala\.series\.carol: this user would be admin/],
+    [ofCarol('{carol: [m]}', '{}'), /timbala\.series\.carol: this user has no role/],
     [
       ofCarol('{carol: [m]}', '{carol: [read, write]}'),
       /timbala\.series\.carol: needs roles: \[read\] and no other role/,

@@ -1,6 +1,6 @@
 // Limits requests to a steady rate, with a burst after a pause.
 import type { Clock } from '../ports/index.ts';
-import type { RateLimit } from './web-config.ts';
+import type { RateLimit } from './web-settings.ts';
 
 export class RateLimiter {
   readonly #clock: Clock;

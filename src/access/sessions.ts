@@ -1,5 +1,5 @@
-// Sessions of browsers that have logged in with a password. The cookie holds the user's name, an expiry time, and a signature over both
-// and the hash of the password. So a session survives a restart, is valid on every node with the same keys, and ends with a new password.
+// Sessions of browsers that have logged in with a password or a token. The cookie holds the user's name, an expiry time, and a signature
+// over both and the hash of the secret. So a session survives a restart, holds on every node with the same keys, and ends with the secret.
 import { dayMs } from '../base/index.ts';
 import type { Clock, Hashes } from '../ports/index.ts';
 import { Signer, type SigningKeys } from './cookies.ts';
@@ -25,10 +25,10 @@ export class Sessions {
   }
 
   /** The user of a session. Undefined if it has expired or its signature is not valid. */
-  userOf(session: string, users: ReadonlyMap<string, string>): string | undefined {
+  userOf(session: string, hashOf: (user: string) => string | undefined): string | undefined {
     const [, end = '', signature = '', encodedUser = ''] = /^(\d{1,15})\.([0-9a-f]{64})\.(.*)$/.exec(session) ?? [];
     const user = decoded(encodedUser);
-    const hash = user === undefined ? undefined : users.get(user);
+    const hash = user === undefined ? undefined : hashOf(user);
     if (user === undefined || hash === undefined || Number(end) <= this.#clock.nowMs()) return undefined;
     return this.#signer.verifies(signedText(Number(end), user, hash), signature) ? user : undefined;
   }

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { getCiphers } from 'node:tls';
 import { test } from 'node:test';
-import { parseWebConfig, type WebConfig } from './web-config.ts';
+import { parseWebConfig } from './web-config.ts';
+import type { WebConfig } from './web-settings.ts';
 
 const hash = '$2y$10$X0h1gDsPszWURQaxFh.zoubFi6DXncSjhoQNJgRrnGs7EsimhC7zG';
 
@@ -99,7 +100,7 @@ test('a mistake is reported with its line', () => {
     ['http_server_config:\n  headers:\n    X-Other: 1\n', /X-Other/],
     ['timbala:\n  roles:\n    bob: [read]\n', /line 3: timbala\.roles\.bob: there is no such user/],
     ['timbala:\n  tenants:\n    bob: [shop]\n', /line 3: timbala\.tenants\.bob: there is no such user/],
-    [`${bob}timbala:\n  tenants:\n    bob: [shop]\n`, /line 5: timbala\.tenants\.bob: this user would be admin/],
+    [`${bob}timbala:\n  tenants:\n    bob: [shop]\n`, /line 5: timbala\.tenants\.bob: this user has no role/],
     [`${bob}timbala:\n  tenants:\n    bob: [a|b]\n`, /line 5: .*expected 1 to 64 letters/],
     ['timbala:\n  tokens:\n    - {name: a, sha256: abc, roles: [read]}\n', /64 hexadecimal digits/],
   ];
@@ -123,8 +124,8 @@ test('an empty value is a mistake if it would let more people in', () => {
     ['timbala: EMPTY', /timbala: is empty, so anyone could/],
     ['timbala:\n  tokens: EMPTY', /line 2: timbala\.tokens: there is no token and no user/],
     [`timbala:\n  tokens:\n  - name: a\n    sha256: ${'0'.repeat(64)}\n    roles: EMPTY`, /at least one role/],
-    [`${bob}timbala: EMPTY`, /every user would be admin/],
-    [`${bob}timbala:\n  roles: EMPTY`, /line 4: timbala\.roles: is empty, so every user would be admin/],
+    [`${bob}timbala: EMPTY`, /every user could read and write/],
+    [`${bob}timbala:\n  roles: EMPTY`, /line 4: timbala\.roles: is empty, so every user could read and write/],
     [`${bob}timbala:\n  roles:\n    bob: EMPTY`, /line 5: timbala\.roles\.bob: expected a list of at least one role/],
     [`${bob}timbala:\n  roles: {bob: [read]}\n  tenants: EMPTY`, /line 5: .*no user would be limited to its tenants/],
     [`${bob}timbala:\n  roles: {bob: [read]}\n  tenants:\n    bob: EMPTY`, /line 6: .*at least one tenant/],

@@ -5,47 +5,11 @@
 // lets nobody more in, and is a mistake otherwise. No error advises to remove a line, because that line may be a restriction.
 import * as z from 'zod';
 import { hourMs, minuteMs, secondMs } from '../base/index.ts';
-import type { Permitted, Tenants } from '../model/index.ts';
 import type { HttpTls } from '../ports/index.ts';
 import { ConfigFile, numberOf } from '../documents/yaml/index.ts';
-import { oidcSection, type OidcSettings, oidcSettingsOf } from './oidc-config.ts';
-import { checkRestriction, type Identity, permissionKeys, seriesExpected } from './permissions.ts';
-import type { Role } from './roles.ts';
-
-export interface ApiToken extends Identity {
-  readonly sha256: string;
-}
-
-export interface RateLimit {
-  /** Time after which one more request is accepted. */
-  readonly intervalMs: number;
-  /** Number of requests that are accepted at once. */
-  readonly burst: number;
-}
-
-export interface WebConfig {
-  /** Undefined: HTTP without TLS. */
-  readonly tls: HttpTls | undefined;
-  /** Added to every answer that does not set them itself. Names are in lower case. */
-  readonly headers: Readonly<Record<string, string>>;
-  /** Hashes of bcrypt by the user's name. */
-  readonly users: ReadonlyMap<string, string>;
-  /** Only users with restricted permissions. */
-  readonly roles: ReadonlyMap<string, readonly Role[]>;
-  /** Only users that are bound. */
-  readonly tenants: ReadonlyMap<string, Tenants>;
-  /** Only users that may read no more than some series. */
-  readonly series: ReadonlyMap<string, Permitted>;
-  readonly tokens: readonly ApiToken[];
-  readonly oidc: OidcSettings | undefined;
-  readonly rateLimit: RateLimit | undefined;
-  /** The file, and the line of an entry. */
-  placeOf(at: readonly string[]): string;
-}
-
-/** False: everyone may do everything. */
-export const hasLogIn = ({ users, tokens, oidc }: WebConfig): boolean =>
-  users.size + tokens.length > 0 || oidc !== undefined;
+import { oidcSection, oidcSettingsOf } from './oidc-config.ts';
+import { checkRestriction, permissionKeys, seriesExpected } from './permissions.ts';
+import { hasLogIn, type WebConfig } from './web-settings.ts';
 
 const text = z.string();
 const booleans: Readonly<Record<string, boolean>> = {
@@ -289,7 +253,7 @@ function checkLogIn(config: WebConfig, file: ConfigFile): void {
       throw file.mistake(['timbala', section, stranger], 'there is no such user in basic_auth_users');
     const roleless = names.find((name) => !config.roles.has(name));
     if (roleless !== undefined)
-      throw file.mistake(['timbala', section, roleless], 'this user would be admin; give it an entry in timbala.roles');
+      throw file.mistake(['timbala', section, roleless], 'this user has no role; give it an entry in timbala.roles');
   }
   for (const [name, given] of config.roles)
     checkRestriction({ roles: given, permitted: config.series.get(name) }, file, ['timbala', 'series', name]);
@@ -303,8 +267,8 @@ function checkLogIn(config: WebConfig, file: ConfigFile): void {
     throw file.mistake(['timbala', 'tokens'], what);
   }
   if (users.size === 0) return;
-  refuseEmpty(file, [], ['timbala'], 'every user would be admin');
-  refuseEmpty(file, ['timbala'], ['roles'], 'every user would be admin');
+  refuseEmpty(file, [], ['timbala'], 'every user could read and write');
+  refuseEmpty(file, ['timbala'], ['roles'], 'every user could read and write');
   refuseEmpty(file, ['timbala'], ['tenants'], 'no user would be limited to its tenants');
 }
 

@@ -29,7 +29,6 @@ export {
   type LogInControl,
   logInHandler,
   logOutHandler,
-  noLogIn,
   type ProviderLogIn,
   providerLogInHandlers,
   userHandler,

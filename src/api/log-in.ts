@@ -22,9 +22,10 @@ interface LoggedIn {
 }
 
 export interface LogInControl {
-  /** False: everyone may do everything, and there are no users. */
+  /** False: anyone who can connect may do everything. */
   isOn(): boolean;
   hasPasswords(): boolean;
+  hasTokens(): boolean;
   /** Undefined unless browsers can log in at a provider. */
   provider(): ProviderLogIn | undefined;
   /** Returns the cookies to set. Undefined: the name or the password is wrong. */
@@ -35,21 +36,9 @@ export interface LogInControl {
   originRefusal(request: HttpRequest): string | undefined;
   /** Whether the browser has logged in before, in a cluster whose nodes do not accept each other's sessions. */
   hasUnsharedSession(request: HttpRequest): boolean;
-  /** The user of a request. */
-  identify(request: HttpRequest): Promise<LoggedIn | undefined>;
+  /** The user of a request. Its name is empty if it has no credential. */
+  identify(request: HttpRequest): Promise<LoggedIn>;
 }
-
-/** For a node without users. */
-export const noLogIn: LogInControl = {
-  isOn: () => false,
-  hasPasswords: () => false,
-  provider: () => undefined,
-  logIn: async () => undefined,
-  logOut: async () => [],
-  originRefusal: () => undefined,
-  hasUnsharedSession: () => false,
-  identify: async () => undefined,
-};
 
 /**
  * Keeps the wanted address through the provider. Only the browser knows its fragment, and only the tab's storage has room for a long one.
@@ -99,7 +88,8 @@ a { text-align: center; text-decoration: none; }
 a + form { padding-top: 16px; border-top: 1px solid light-dark(#dde1e5, #31373f); }
 p, a { overflow-wrap: anywhere; }
 :focus-visible { outline: 2px solid var(--accent); outline-offset: 2px; }
-p { margin: 0; color: var(--error); }
+p { margin: 0; }
+[role=alert] { color: var(--error); }
 </style>
 </head>
 <body>
@@ -112,6 +102,13 @@ ${content}
 `;
 
 const escaped = (text: string): string => text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
+
+const passwordFields = `<label>Name <input name="user" autocomplete="username" autocapitalize="none" spellcheck="false" required autofocus>
+</label>
+<label>Password <input name="password" type="password" autocomplete="current-password" required></label>`;
+const tokenField =
+  '<label>Token <input name="password" type="password" autocomplete="current-password" required autofocus></label>';
+const tokenAdvice = 'An operator makes a token with<br><code>timbala token create NAME --role=read</code>';
 
 interface PageContent {
   readonly to: string;
@@ -133,14 +130,14 @@ function pageAnswer(control: LogInControl, status: number, { to, message, isElse
     `<a href="${escaped(provider.siteUrl.href)}oidc-login${query}" data-wanted="${escaped(locationOf(to))}">` +
       `Log in with ${escaped(provider.name)}</a>`;
   const form = `<form method="post"${isElsewhere ? ` action="login${query}"` : ''}>
-<label>Name <input name="user" autocomplete="username" autocapitalize="none" spellcheck="false" required autofocus></label>
-<label>Password <input name="password" type="password" autocomplete="current-password" required></label>
+${control.hasPasswords() ? passwordFields : tokenField}
 <button>Log in</button>
+<p>${control.hasPasswords() ? 'A token works as the password of any name. ' : ''}${tokenAdvice}</p>
 </form>`;
   const parts = [
     message && `<p role="alert">${message}</p>`,
     link,
-    (!provider || control.hasPasswords()) && form,
+    (!provider || control.hasPasswords() || control.hasTokens()) && form,
     link && `<script>${script}</script>`,
   ];
   return { status, headers: pageHeaders, body: page(parts.filter(Boolean).join('\n')) };
@@ -151,10 +148,9 @@ const lostAddressPage =
 <a href="./">Go to the start page</a>
 <script>${script}</script>`);
 
-const wrongText = 'The name or the password is wrong.';
 const unsharedText =
   'Your login is valid only on the node where you logged in, and only until that node restarts. Behind a load balancer, all ' +
-  'nodes need the same <code>--gossip-key-file</code>. Until they have it, open the address of one node.';
+  'nodes need the same <code>--key-file</code>. Until they have it, open the address of one node.';
 
 /**
  * Where to go after the log-in. The result is always below the folder of this page, whatever the parameter contains.
@@ -178,7 +174,8 @@ export function logInHandler(control: LogInControl): HttpHandler {
     if (refused !== undefined) throw new ApiError('forbidden', refused);
     const form = await readChangeParameters(request, { once: ['user', 'password', 'to'] });
     const cookies = await control.logIn(form.get('user'), form.get('password'), request);
-    if (cookies === undefined) return pageAnswer(control, 401, { to: form.get('to'), message: wrongText });
+    const message = control.hasPasswords() ? 'The name or the password is wrong.' : 'The token is wrong or revoked.';
+    if (cookies === undefined) return pageAnswer(control, 401, { to: form.get('to'), message });
     return { status: 303, headers: { location: locationOf(form.get('to')) }, cookies };
   };
 }
@@ -226,16 +223,16 @@ export function logOutHandler(control: LogInControl): HttpHandler {
 
 export function userHandler(control: LogInControl): HttpHandler {
   return async (request): Promise<HttpAnswer> => {
-    const who = control.isOn() ? await control.identify(request) : undefined;
+    const who = await control.identify(request);
     const { isBound, isOperator, tenants } = request;
     const binding = isBound && { tenants: tenants === 'all' ? ['*'] : tenants, isOperator };
     return successAnswer({
       isLogInOn: control.isOn(),
-      name: who?.name ?? '',
-      roles: who?.roles ?? ['admin'],
+      name: who.name,
+      roles: who.roles,
       ...binding,
-      displayName: who?.displayName,
-      series: who?.permitted?.map((selector) => `{${matchersOf(selector).join(', ')}}`),
+      displayName: who.displayName,
+      series: who.permitted?.map((selector) => `{${matchersOf(selector).join(', ')}}`),
     });
   };
 }

@@ -139,7 +139,10 @@ test('each command and each action has a help of its own, however one asks for i
   assert.match(helpOf('help decommission'), /--force/);
   assert.doesNotMatch(helpOf('cluster help status'), /--wait|--force/);
   assert.equal(helpOf('help'), helpOf('--help'));
-  assert.throws(() => helpOf('help dump'), /COMMAND_INVALID: help dump; the commands are cluster, rules, config/);
+  assert.throws(
+    () => helpOf('help dump'),
+    /COMMAND_INVALID: help dump; the commands are cluster, key, token, rules, config/,
+  );
 });
 
 test('the help of a node begins with the few options that most people need, and the commands', () => {

@@ -137,9 +137,10 @@ export function answerFailure(node: AskedNode, status: number, body: string, rol
   const { kind, source } = node.credentials ?? {};
   if (status === 401) {
     if (kind === 'token') return { reason, remedy: `correct or renew the token in ${source}` };
+    if (kind === 'key') return { reason, remedy: `compare ${source} with the node's --key-file` };
     if (kind === 'password')
       return { reason, remedy: `correct the name and the password in ${logIn}, and leave out --http-addr` };
-    return { reason, remedy: `to log in, set ${logIn}, and leave out --http-addr${orToken}` };
+    return { reason, remedy: `to log in, give --key-file; or set ${logIn}, and leave out --http-addr${orToken}` };
   }
   if (/^40[03] (?:TENANT|OPERATOR)_/.test(reason)) return { reason, remedy: 'see docs/operating/tenants.md' };
   if (status === 403 && kind === 'token') return { reason, remedy: `put a token with the role ${role} into ${source}` };

@@ -11,6 +11,7 @@ import {
   guessAt,
   type HelpCommand,
   httpAddressOption,
+  keyFileOption,
   type OptionTable,
 } from './command-options.ts';
 import { objectOptions, objectPlace } from './object-options.ts';
@@ -100,7 +101,8 @@ const documents: OptionTable = {
 const ends =
   'A and B are each HOST:PORT or the URL of a running node, which stands for its cluster, or a backup location: s3://BUCKET/PREFIX\n' +
   'or a directory, with #NAME for an older backup. env:VARIABLE keeps a URL with a password off the command line.\n' +
-  'If a node requires a client certificate, end its URL with ?cert_file=FILE&key_file=FILE. For a token, add token_file=FILE.';
+  'If a node requires a client certificate, end its URL with ?cert_file=FILE&key_file=FILE. For a token, add token_file=FILE, and for\n' +
+  'a key of its own cluster_key_file=FILE.';
 
 const syntaxes: Readonly<Record<string, Syntax>> = {
   backup: {
@@ -194,7 +196,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
     about:
       "Copies the samples of A to B, for the days in which they differ. It leaves out the nodes' own metrics and the state of rules.\n" +
       `It removes nothing. B must be running.\n${ends}`,
-    options: { ...times, ...deleted, ...tenant },
+    options: { ...times, ...deleted, ...tenant, ...keyFileOption },
     parse: (options, environment) => {
       const [origin, httpAddress] = endsOf(options, environment);
       if (typeof httpAddress !== 'string') throw options.refuse('B is not HOST:PORT or the URL of a running node');
@@ -210,6 +212,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
     options: {
       ...times,
       series: ['', 'lists all series that differ; by default only examples from the newest day that differs'],
+      ...keyFileOption,
     },
     parse: (options, environment) => {
       if (options.words.length > 2) throw options.refuse(`${options.words.length} arguments are too many`);
@@ -315,7 +318,7 @@ function endsOf(options: CommandOptions, environment: Environment): [NamedOrigin
     if (word === undefined) throw options.refuse('A or B is missing');
     const text = word.startsWith('env:') && !/^env:\d+$/.test(word) ? environment[word.slice(4)] : word;
     if (!text) throw options.refuse(`the variable ${word.slice(4)} is not set`);
-    if (/^https?:\/\/|^[^/]+:\d+$/i.test(text)) return text;
+    if (/^https?:\/\/|^[^/]+:\d+$/i.test(text)) return options.withKey(text);
     const [, url = text, name] = /^(.*)#(\d{8}T\d{6}Z-[\da-f]+)$/s.exec(text) ?? [];
     return { place: objectPlace(url, options), name };
   };

@@ -1,7 +1,7 @@
 // Parses the options of a command, and prints their help. One table defines both.
 import { parseArgs } from 'node:util';
 import { nearName, TimbalaError } from '../base/index.ts';
-import { parseSwitch } from '../server/index.ts';
+import { environmentName, parseSwitch } from '../server/index.ts';
 
 /** By name: a placeholder for the value (empty for a switch), and the help text. */
 export type OptionTable = Readonly<Record<string, readonly [placeholder: string, help: string]>>;
@@ -14,6 +14,17 @@ export const httpAddressVariable = 'TIMBALA_HTTP_ADDR';
 
 /** A bearer token, in place of a name and a password in the address. */
 export const tokenVariables = { text: 'TIMBALA_TOKEN', file: 'TIMBALA_TOKEN_FILE' } as const;
+
+/** The key of the node makes a command an admin. The flag --key-file becomes this parameter of the node's address. */
+export const keyFileNames = { variable: environmentName('key-file'), parameter: 'cluster_key_file' } as const;
+
+export const keyFileOption: OptionTable = {
+  'key-file': ['FILE', `the key of the node, with which the command is an admin; by default ${keyFileNames.variable}`],
+};
+
+/** Each command that asks a node takes its key. */
+const withKeyFile = (table: OptionTable): OptionTable =>
+  'http-addr' in table ? { ...table, ...keyFileOption } : table;
 
 /** The files for a node with HTTPS, by the parameters of its address that replace them. */
 export const tlsVariables = {
@@ -54,8 +65,9 @@ export class CommandOptions {
   readonly #given = new Map<string, string[]>();
 
   /** Throws COMMAND_INVALID. */
-  constructor(argv: readonly string[], table: OptionTable, usage: string, environment: Environment) {
+  constructor(argv: readonly string[], listed: OptionTable, usage: string, environment: Environment) {
     this.#usage = usage;
+    const table = withKeyFile(listed);
     const options = Object.fromEntries(
       Object.entries(table).map(([name, [placeholder]]) => [
         name,
@@ -77,7 +89,14 @@ export class CommandOptions {
       this.#given.set(name, [...this.all(name), value ?? '']);
     }
     this.isHelpWanted = this.has('help') || this.has('h');
-    this.httpAddress = this.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080');
+    this.httpAddress = this.withKey(this.one('http-addr') ?? (environment[httpAddressVariable] || 'localhost:9080'));
+  }
+
+  /** The address of a node, with the file of --key-file. */
+  withKey(address: string): string {
+    const path = this.one('key-file');
+    if (path === undefined) return address;
+    return `${address}${address.includes('?') ? '&' : '?'}${keyFileNames.parameter}=${encodeURIComponent(path).replaceAll('%2F', '/')}`;
   }
 
   refuse(what: string): TimbalaError {
@@ -116,7 +135,7 @@ export class CommandOptions {
 }
 
 export function commandHelp(usage: string, about: string, table: OptionTable): string {
-  const rows = Object.entries(table).map(
+  const rows = Object.entries(withKeyFile(table)).map(
     ([name, [placeholder, help]]) => `  --${name}${placeholder && `=${placeholder}`}\n      ${help}\n`,
   );
   return `Usage: ${usage}\n\n${about}\n\nFlags\n${rows.join('')}`;

@@ -11,6 +11,7 @@ import {
   SystemRandom,
   writeTextFile,
 } from '../node/index.ts';
+import { parseKeyCommand, parseTokenCommand } from './access-arguments.ts';
 import { parseBackupCommand, placesOf } from './backup-arguments.ts';
 import { parseBucketCommand } from './bucket-arguments.ts';
 import { parseClusterCommand } from './cluster-arguments.ts';
@@ -87,6 +88,14 @@ export const commands = {
     'shows the cluster of a running node, or changes its members',
     parseClusterCommand,
     async (parsed, { print }) => print(await (await import('./cluster.ts')).runClusterCommand(parsed, print)),
+  ),
+  key: command(
+    'creates the key that turns on authentication and protects a cluster',
+    parseKeyCommand,
+    async (parsed, ports) => (await import('./access.ts')).runKeyCommand(parsed, ports),
+  ),
+  token: command('creates, lists and revokes the tokens of clients', parseTokenCommand, async (parsed, ports) =>
+    (await import('./access.ts')).runTokenCommand(parsed, ports),
   ),
   rules: ofRules('rules', 'checks and tests rule files, sends them to a cluster, and backfills recording rules'),
   config: ofRules(

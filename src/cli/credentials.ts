@@ -1,10 +1,12 @@
-// How a command logs in at a node: by a name and a password in its address, or by a token. No error quotes a secret.
+// How a command logs in at a node: by a name and a password in its address, by a token, or by the key. No error quotes a secret.
+import { KeyCredentials } from '../access/index.ts';
 import { TimbalaError } from '../base/index.ts';
-import { readTextSync } from '../node/index.ts';
-import { type Environment, tokenVariables } from './command-options.ts';
+import { keysIn, NodeHashes, readTextSync, SystemClock } from '../node/index.ts';
+import { environmentName } from '../server/index.ts';
+import { type Environment, keyFileNames, tokenVariables } from './command-options.ts';
 
 export interface Credentials {
-  readonly kind: 'password' | 'token';
+  readonly kind: 'password' | 'token' | 'key';
   /** Where the operator has given them, if that is not the address. */
   readonly source?: string;
   /** The value of the header. A file is read each time, because a JWT may expire during a long import. Throws CLUSTER_NOT_REACHED. */
@@ -29,19 +31,26 @@ function ofToken(source: string, read: () => string): Credentials {
 }
 
 /** `namedBy`: where the path comes from. A variable may have been set long ago. */
-function ofTokenFile(path: string, namedBy: string): Credentials {
-  return ofToken(path, () => {
-    try {
-      return readTextSync(path, 'CLUSTER_NOT_REACHED');
-    } catch (error) {
-      throw error instanceof TimbalaError ? mistake(`${error.fields.what}; ${namedBy} names this file`) : error;
-    }
-  });
+function readNamed(path: string, namedBy: string): string {
+  try {
+    return readTextSync(path, 'CLUSTER_NOT_REACHED');
+  } catch (error) {
+    throw error instanceof TimbalaError ? mistake(`${error.fields.what}; ${namedBy} names this file`) : error;
+  }
+}
+
+const ofTokenFile = (path: string, namedBy: string): Credentials => ofToken(path, () => readNamed(path, namedBy));
+
+/** Throws GOSSIP_KEY. */
+function ofKeyFile(path: string, namedBy: string): Credentials {
+  const keys = keysIn(readNamed(path, namedBy), path);
+  const [credentials, clock] = [new KeyCredentials(new NodeHashes(), () => keys), new SystemClock()];
+  return { kind: 'key', source: path, authorization: () => `Bearer ${credentials.make(clock.nowMs())}` };
 }
 
 /**
  * `pair` is the decoded `NAME:PASSWORD` of the URL. The address wins over the variables, because the two nodes of a comparison may need
- * different logins. Undefined if none is given. Throws CLUSTER_NOT_REACHED.
+ * different logins. The key comes last. Undefined if none is given. Throws CLUSTER_NOT_REACHED.
  */
 export function credentialsOf(url: URL, pair: string, environment: Environment): Credentials | undefined {
   const named = url.searchParams.get('token_file');
@@ -52,5 +61,9 @@ export function credentialsOf(url: URL, pair: string, environment: Environment):
   const [text, path] = [environment[tokenVariables.text], environment[tokenVariables.file]];
   if (text && path) throw mistake(`both ${tokenVariables.text} and ${tokenVariables.file} are set; set only one`);
   if (path) return ofTokenFile(path, tokenVariables.file);
-  return text ? ofToken(tokenVariables.text, () => text) : undefined;
+  if (text) return ofToken(tokenVariables.text, () => text);
+  const keyFile = url.searchParams.get(keyFileNames.parameter);
+  if (keyFile !== null) return ofKeyFile(keyFile, '--key-file');
+  const variable = [keyFileNames.variable, environmentName('gossip-key-file')].find((name) => environment[name]);
+  return variable === undefined ? undefined : ofKeyFile(environment[variable] ?? '', variable);
 }

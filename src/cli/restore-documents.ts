@@ -1,9 +1,10 @@
-// The part of `timbala restore` that brings documents: rules and settings. A restore only adds. It names what it leaves out, and
+// The part of `timbala restore` that brings documents: tokens, rules and settings. A restore only adds. It names what it leaves out, and
 // `--document` brings that.
 //
 // `limits` can hide and refuse samples, so it takes the way of `timbala config set`, with the same checks.
+import { tokensIn } from '../access/index.ts';
 import { Comparison, type Destination, type DifferingDay, SavedOrigin, type SpanOrigin } from '../backup/index.ts';
-import { errorMessage, hasCode, TimbalaError } from '../base/index.ts';
+import { errorMessage, fallBackTo, hasCode, TimbalaError } from '../base/index.ts';
 import {
   type ClusterDocument,
   decodeDocuments,
@@ -12,7 +13,9 @@ import {
   limitsName,
   planRestore,
   tenantOfName,
+  tokenOfName,
 } from '../documents/index.ts';
+import { tokenRows } from './access.ts';
 import { askApi } from './ask-api.ts';
 import { nodeAt } from './asked-node.ts';
 import type { DocumentsAction, TransferAction } from './backup-arguments.ts';
@@ -36,6 +39,38 @@ async function documentsOf(end: SpanOrigin): Promise<ClusterDocument[]> {
   return saved.length === 0 ? [] : decodeDocuments(saved);
 }
 
+const isSetting = ({ name }: ClusterDocument): boolean => tokenOfName(name) === undefined;
+
+const isOfAllSamples = ({ selectors, startMs, endMs }: TransferAction): boolean =>
+  selectors.length === 0 && !Number.isFinite(startMs) && !Number.isFinite(endMs);
+
+/** To be called before the samples are stored, because senders wait for their tokens. Only a restore of everything brings any. */
+export async function restoreTokens(
+  command: TransferAction,
+  origin: SpanOrigin,
+  destination: Destination,
+  { print, tell }: BackupPorts,
+): Promise<void> {
+  if (command.action !== 'restore' || command.tenant || !isOfAllSamples(command)) return;
+  // A damaged object must not keep the samples back. `restoreDocuments` reports it.
+  const saved = (await documentsOf(origin).catch(fallBackTo([]))).filter((document) => !isSetting(document));
+  if (saved.length === 0) return;
+  const { added, leftOut } = planRestore(saved, await documentsOf(destination));
+  if (added.length > 0) await destination.storeDocuments(encodeDocuments(added));
+  const tokens = tokensIn(added);
+  if (tokens.length > 0)
+    print(
+      `Stored ${count(tokens.length, 'token')}. One that was revoked after this backup is valid again, until timbala token revoke.\n` +
+        `${tokenRows(tokens)
+          .map((row) => `  ${row}\n`)
+          .join('')}`,
+    );
+  for (const { name, reason } of leftOut)
+    tell(
+      `Left out the token ${tokenOfName(name)}: the cluster has ${reason === 'removed' ? 'revoked it' : 'another of that name'}.\n`,
+    );
+}
+
 /** To be called when the samples are stored. */
 export async function restoreDocuments(
   command: TransferAction,
@@ -43,12 +78,12 @@ export async function restoreDocuments(
   destination: Destination,
   ports: BackupPorts,
 ): Promise<void> {
-  const { action, selectors, startMs, endMs, tenant, httpAddress } = command;
+  const { action, tenant, httpAddress } = command;
   if (action !== 'restore') return;
-  const isWhole = selectors.length === 0 && !Number.isFinite(startMs) && !Number.isFinite(endMs);
+  const isWhole = isOfAllSamples(command);
   // Selectors and times are also the way around a damaged object. It must not fail a restore that does not need it.
   const all = await documentsOf(origin).catch((error: unknown) => (isWhole ? Promise.reject(error) : []));
-  const saved = all.filter(({ name }) => !tenant || (tenantOfName(name) ?? tenant) === tenant);
+  const saved = all.filter(isSetting).filter(({ name }) => !tenant || (tenantOfName(name) ?? tenant) === tenant);
   if (saved.length === 0) return;
   const plan = planRestore(saved, await documentsOf(destination));
   const unchosen = (name: string): string | undefined => {
@@ -134,7 +169,7 @@ function leftOutText(leftOut: ReadonlyMap<string, string>, command: TransferActi
 export async function restoreNamedDocuments(command: DocumentsAction, ports: BackupPorts): Promise<void> {
   const { print, ask } = ports;
   const origin = await openOrigin(command.origin, ports);
-  const saved = (await documentsOf(origin)).filter(({ text }) => text !== '');
+  const saved = (await documentsOf(origin)).filter(isSetting).filter(({ text }) => text !== '');
   const chosen = command.names.flatMap((wanted) => {
     const found = saved.filter(({ name }) => name === wanted || (wanted.endsWith('/') && name.startsWith(wanted)));
     if (found.length > 0) return found;

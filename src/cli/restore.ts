@@ -6,7 +6,7 @@ import { parseSelector } from '../promql/parse/index.ts';
 import { count, Progress } from './progress.ts';
 import type { TransferAction } from './backup-arguments.ts';
 import { type BackupPorts, openOrigin } from './backup-ports.ts';
-import { restoreDocuments } from './restore-documents.ts';
+import { restoreDocuments, restoreTokens } from './restore-documents.ts';
 
 export async function transfer(command: TransferAction, ports: BackupPorts): Promise<void> {
   const { startMs, endMs, deleted, tenant } = command;
@@ -25,6 +25,7 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
     withOwnMetrics,
     deleted,
   });
+  await restoreTokens(command, origin, destination, ports);
   const { hiddenBeforeMs, selectorHorizonMs } = prepared;
   if (hiddenBeforeMs !== undefined) {
     const day = spanName({ startMs: hiddenBeforeMs, endMs: hiddenBeforeMs + dayMs });

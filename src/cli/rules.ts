@@ -1,4 +1,5 @@
 // `timbala rules` and `timbala config`.
+import { loadWebConfig } from '../access/index.ts';
 import { dirname, resolve } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { beside, errorMessage, minuteMs, TimbalaError } from '../base/index.ts';
@@ -81,13 +82,13 @@ function givenStepMs(options: RuleCommand['options']): number | undefined {
 
 /** Returns false if it is not a file for --web-config-file. */
 async function checkWebConfig(path: string, text: string, { print }: Ports): Promise<boolean> {
-  const { isWebConfig, parseWebConfig } = await import('../access/index.ts');
+  const { isWebConfig, parseWebConfig } = await loadWebConfig();
   if (!isWebConfig(text, path)) return false;
   const { users, tokens, oidc } = parseWebConfig(text, path, (named) => read(beside(path, named)));
   if (oidc?.connection.tls) settingChecks.checkTls(oidc.connection.tls);
   const counts = [count(users.size, 'user'), count(tokens.length, 'token'), count(oidc?.grants.length ?? 0, 'grant')];
   print(`${path}: a file for --web-config-file, with ${counts.join(', ')}\n`);
-  if (oidc?.login) print('timbala.oidc.login needs --web-external-url, and in a cluster --gossip-key-file.\n');
+  if (oidc?.login) print('timbala.oidc.login needs --web-external-url, and in a cluster --key-file.\n');
   return true;
 }
 

@@ -21,5 +21,7 @@ export {
   limitsName,
   ruleSeriesNames,
   tenantOfName,
+  tokenDocumentName,
+  tokenOfName,
 } from './names.ts';
 export { type LeftOutReason, planRestore } from './restore-plan.ts';

@@ -1,8 +1,13 @@
-// The names of documents: `global`, `limits`, and `rules/TENANT/NAMESPACE/GROUP` with each piece percent-encoded.
+// The names of documents: `global`, `limits`, `tokens/NAME`, and `rules/TENANT/NAMESPACE/GROUP` with each piece percent-encoded.
 import { defaultTenant, isTenantName } from '../model/index.ts';
 
 export const globalName = 'global';
 export const limitsName = 'limits';
+
+export const tokenDocumentName = (token: string): string => `tokens/${token}`;
+
+/** The name of the token. Undefined for all other documents. */
+export const tokenOfName = (name: string): string | undefined => /^tokens\/(.*)/s.exec(name)?.[1];
 
 /** Where a group of rules belongs. The namespace of a rule file is its path. */
 export interface GroupPlace {

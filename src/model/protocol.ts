@@ -10,6 +10,8 @@ export const since = {
   versionInOpening: 27,
   /** Commands send `protocolHeader`. */
   versionInCommands: 27,
+  /** Members accept the tokens that are cluster documents. */
+  storedTokens: 27,
 } as const;
 
 /** The header in which a command tells its version. */

@@ -37,5 +37,22 @@ export async function writeTextFile(
   }
 }
 
+/**
+ * Writes a file that only its owner can read. Returns the function that removes it again, or undefined if the path exists. Throws
+ * FILE_NOT_WRITTEN.
+ */
+export function createSecretFile(path: string, text: string): (() => void) | undefined {
+  const remove = (): void => fs.rmSync(path, { force: true });
+  try {
+    fs.writeFileSync(path, text, { flag: 'wx', mode: 0o600, flush: true });
+    return remove;
+  } catch (cause) {
+    if (codeOf(cause) === 'EEXIST') return undefined;
+    // An empty file would pass for the secret.
+    if (['ENOSPC', 'EDQUOT', 'EIO'].includes(codeOf(cause))) remove();
+    throw new TimbalaError('FILE_NOT_WRITTEN', errorMessage(cause), { cause });
+  }
+}
+
 const codeOf = (error: unknown): string =>
   typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : '';

@@ -70,7 +70,7 @@ test('an invalid key is refused with its file and line, but not shown', async ()
     const path = file(`${base64(32, 1)}\n${wrong}\n`);
     await assert.rejects(
       () => readGossipKeys(path),
-      ({ message }) => /^GOSSIP_KEY: .*file, line 2: .*openssl rand/.test(message) && !message.includes(wrong),
+      ({ message }) => /^GOSSIP_KEY: .*file, line 2: .*timbala key create/.test(message) && !message.includes(wrong),
     );
   }
   await assert.rejects(() => readGossipKeys(file('\n')), /GOSSIP_KEY: .* has no key/);

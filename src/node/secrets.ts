@@ -8,15 +8,19 @@ const base64Key = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=
 /** For AES-128, AES-192 and AES-256. */
 const keyLengths = [16, 24, 32];
 
-/** Reads gossip keys: one per line, in base64. Skips empty lines and comments after #. Throws GOSSIP_KEY. */
-export async function readGossipKeys(path: string): Promise<Uint8Array[]> {
+/** Throws GOSSIP_KEY. */
+export const readGossipKeys = async (path: string): Promise<Uint8Array[]> =>
+  keysIn(await operatorFiles.readText(path, 'GOSSIP_KEY'), path);
+
+/** The keys of a file: one per line, in base64. Skips empty lines and comments after #. Throws GOSSIP_KEY. */
+export function keysIn(content: string, path: string): Uint8Array[] {
   const keys: Uint8Array[] = [];
-  for (const [index, line] of (await operatorFiles.readText(path, 'GOSSIP_KEY')).split('\n').entries()) {
+  for (const [index, line] of content.split('\n').entries()) {
     const text = line.replace(/#.*/, '').trim();
     if (text === '') continue;
     const key = Buffer.from(text, 'base64');
     if (!base64Key.test(text) || !keyLengths.includes(key.length)) {
-      const remedy = 'generate one with `openssl rand -base64 32`';
+      const remedy = 'timbala key create FILE makes one';
       throw new TimbalaError(
         'GOSSIP_KEY',
         `${path}, line ${index + 1}: expected 16, 24 or 32 bytes in base64; ${remedy}`,

@@ -27,6 +27,8 @@ export interface HttpRequest {
   readonly contentLength: number | undefined;
   /** IP address of the other end of the connection, which may be a proxy. Empty if unknown. */
   readonly clientAddress: string;
+  /** True if the client has shown a certificate that the server's CA has signed. */
+  readonly hasVerifiedCertificate?: boolean | undefined;
   /** The name of the user or token. Empty or undefined without a log-in. */
   readonly user?: string;
   /** Whose data it sees. Undefined: that of `default`. */
@@ -126,6 +128,6 @@ export interface HttpServer {
 }
 
 export interface Http {
-  /** Throws HTTP_BIND_FAILED and HTTP_TLS. An empty `host` means every interface. */
+  /** Throws HTTP_BIND_FAILED and HTTP_TLS. An empty `host` means every interface, and `localhost` that of IPv4 and of IPv6. */
   listen(host: string, port: number, routes: readonly HttpRoute[], options?: HttpOptions): Promise<HttpServer>;
 }

@@ -4,7 +4,7 @@ import { dayMs, gib, hourMs, yearMs } from '../base/index.ts';
 import { formatHostPort, parseConfig } from './config.ts';
 import { environmentName, optionFlags } from './options.ts';
 
-test('defaults: port 9080 on every interface, ten years, advertised under the host name', () => {
+test('defaults: port 9080, ten years, advertised under the host name', () => {
   const config = parseConfig({}, 'box');
   assert.deepEqual(config, {
     dataDirectory: 'data',
@@ -16,7 +16,7 @@ test('defaults: port 9080 on every interface, ten years, advertised under the ho
     keyFile: undefined,
     anonymousRoles: undefined,
     webConfigFile: undefined,
-    httpCorsOrigin: '.*',
+    httpCorsOrigin: '',
     httpHostNames: [],
     isHttpAdminOn: true,
     otlp: {

@@ -43,6 +43,7 @@ export interface NodeFacts {
 
 export interface NodeConfig {
   readonly dataDirectory: string;
+  /** If the option is not given, a node that asks for no credential takes only the port, and listens on loopback. */
   readonly httpBind: HostPort;
   /** Becomes the label `instance` of the node's own metrics. */
   readonly httpAdvertise: HostPort;
@@ -52,7 +53,6 @@ export interface NodeConfig {
   readonly keyFile: string | undefined;
   /** The roles of --allow-anonymous. Empty for `none`, and undefined if it has neither. */
   readonly anonymousRoles: readonly Role[] | undefined;
-  /** Undefined: HTTP without TLS and without a log-in. */
   readonly webConfigFile: string | undefined;
   readonly configFile: string | undefined;
   readonly isScraping: boolean;
@@ -109,7 +109,7 @@ export function parseConfig(
   // Checks every option, also those that a single node ignores: a mistake should not first show when the node joins a
   // cluster.
   for (const name of optionNames) parse(name);
-  const httpBind = parse('http-bind-addr');
+  const httpBind = parse('http-bind-addr') ?? { host: '', port: 9080 };
   const gossipBind = parse('gossip-bind-addr');
   const peers = parse('peers');
   const self = peers.find(({ host, port }) => port === gossipBind.port && ownAddresses.includes(host));

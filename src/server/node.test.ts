@@ -267,16 +267,14 @@ test('a node stores its own metrics under its advertised address', async () => {
   assert.equal(cpu, '1.5');
 });
 
-test('unknown paths, other methods and cross-origin requests are answered as Prometheus does', async () => {
+test('unknown paths, other methods and preflights are answered as Prometheus does', async () => {
   assert.equal((await fetch(`${running.url}/api/v1/nope`)).status, 404);
   const put = await fetch(`${running.url}/api/v1/query?query=up`, { method: 'PUT' });
   assert.equal(put.status, 405);
   assert.equal(put.headers.get('allow'), 'GET, OPTIONS, POST');
   const options = await fetch(`${running.url}/api/v1/query`, { method: 'OPTIONS', headers: { origin: 'http://g' } });
   assert.equal(options.status, 204);
-  assert.equal(options.headers.get('access-control-allow-origin'), 'http://g');
   const get = await fetch(`${running.url}/api/v1/query?query=1`, { headers: { origin: 'http://g' } });
-  assert.equal(get.headers.get('access-control-allow-origin'), 'http://g');
   assert.match(get.headers.get('vary') ?? '', /origin/i);
 });
 

@@ -299,10 +299,10 @@ export const options = {
   },
   'http-bind-addr': {
     group: 'usual',
-    schema: hostPort,
+    schema: optionalHostPort,
     placeholder: 'HOST:PORT',
-    defaultText: ':9080',
-    help: 'address of the HTTP API; without a host, all interfaces',
+    defaultText: '',
+    help: 'address of the HTTP API; by default localhost:9080, or :9080 (all interfaces) with a key, a log-in or --allow-anonymous',
   },
   'http-advertise-addr': {
     group: 'http',
@@ -363,17 +363,15 @@ export const options = {
     group: 'http',
     schema: z.string().transform(parseOriginPattern),
     placeholder: 'REGEX',
-    defaultText: '.*',
-    help:
-      'CORS origins that may query the node, such as https?://(a|b)\\.example. If you ' +
-      'restrict the origins, the matching ones may also write and delete',
+    defaultText: '',
+    help: 'CORS origins whose pages may read, write and delete, such as https?://(a|b)\\.example. With .*, all pages may only read',
   },
   'http-host-names': {
     group: 'http',
     schema: z.string().transform(parseHostNames),
     placeholder: 'NAME,…',
     defaultText: '',
-    help: "additional host names of the node, such as a proxy's. Writes and deletes from a browser are accepted only under a known name",
+    help: "additional host names of the node, such as a proxy's. Browsers need a known name to make changes, or to read anonymously",
   },
   'http-admin': {
     group: 'http',

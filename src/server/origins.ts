@@ -1,7 +1,7 @@
 // Decides which requests of web pages a node accepts. A page that an operator opens can reach whatever the operator's
-// browser can reach, such as loopback and hosts behind a firewall. So pages of other origins may read, but may change
-// something only if an option names their origin. Programs such as curl and Prometheus send neither `Sec-Fetch-Site`
-// nor `Origin`. These rules do not apply to them; only a log-in restricts them.
+// browser can reach, such as loopback and hosts behind a firewall. So pages of other origins get in only if an
+// option names their origin. Programs such as curl and Prometheus send neither `Sec-Fetch-Site` nor `Origin`. These
+// rules do not apply to them; only a log-in restricts them.
 import { compileRegex } from '../model/index.ts';
 import type { HttpRequest } from '../ports/index.ts';
 
@@ -30,7 +30,7 @@ export class Origins {
   constructor(readersPattern: string, ownNames: readonly string[], externalUrl?: URL) {
     const compiled = readersPattern === '.*' ? undefined : compileRegex(readersPattern);
     this.#matches = (origin) => compiled?.testExact(origin) ?? true;
-    this.#ownNames = new Set(['localhost', ...ownNames.map(bareName)]);
+    this.#ownNames = new Set(['localhost', ...ownNames, ...(externalUrl ? [externalUrl.hostname] : [])].map(bareName));
     this.#ownOrigin = externalUrl?.origin;
   }
 
@@ -74,6 +74,17 @@ export class Origins {
     return undefined;
   }
 
+  /**
+   * The reason to refuse a request that has no credential, also if it only reads. After DNS rebinding, a page has the origin of the node,
+   * but neither its cookies nor its host name.
+   */
+  anonymousRefusal(request: HttpRequest): string | undefined {
+    const host = request.header('host') ?? '';
+    if (!isDirectlyFromBrowser(request) || this.#isOwnHost(host)) return undefined;
+    const what = `a browser without a login used the host name ${JSON.stringify(host)}, which does not belong to this node`;
+    return `HOST_REFUSED: ${what}; if it is right, add it to --http-host-names`;
+  }
+
   #isOwnHost(host: string): boolean {
     const hostName = parsedUrl(`http://${host}`)?.hostname;
     return hostName !== undefined && (isAddress(hostName) || this.#ownNames.has(bareName(hostName)));
@@ -95,4 +106,13 @@ const isByPerson = (request: HttpRequest): boolean =>
 function isFromBrowser(request: HttpRequest): boolean {
   if (request.header('user-agent')?.startsWith('Mozilla/')) return true;
   return request.header('accept-language') !== undefined && request.header('sec-fetch-mode') === undefined;
+}
+
+/**
+ * Grafana passes on the headers of its user's browser, but not `User-Agent` or `Connection`. A page can forge only the first of these two.
+ */
+export function isDirectlyFromBrowser(request: HttpRequest): boolean {
+  if (request.header('user-agent')?.startsWith('Mozilla/')) return true;
+  const hasTraits = isFromBrowser(request) || request.header('sec-fetch-site') !== undefined;
+  return hasTraits && request.header('connection')?.toLowerCase() === 'keep-alive';
 }

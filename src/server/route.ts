@@ -27,6 +27,10 @@ export interface RouteDetails {
   readonly bodyType?: string;
   /** Media type of the answer, if it is not JSON. Empty: the answer has no body. */
   readonly answerType?: string;
+  /** True if programs keep what they could not send here after a 503, and drop it after a 401. */
+  readonly isForSenders?: boolean;
+  /** True if it works with --http-admin=off. */
+  readonly ignoresAdminSwitch?: boolean;
   /** True if clients can ask for a trace of the request. */
   readonly isFollowed?: boolean;
 }

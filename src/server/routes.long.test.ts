@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import type { Http } from '../ports/index.ts';
 import type { Access, NodeRoute, RouteTenancy } from './route.ts';
 import { routesOfNode, startTestNode } from '../../test/fixtures/server/node.ts';
+import { freeAddress } from '../../test/support/ports.ts';
 
 const ofMimir = (...ends: readonly string[]): string[] =>
   ['/config/v1/rules', '/prometheus/config/v1/rules'].flatMap((path) => ends.map((end) => path + end));
@@ -56,6 +57,7 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
       ...v1('admin/cluster/decommission admin/cluster/recommission admin/cluster/remove admin/cluster/room'),
       ...v1('admin/bucket/stores admin/bucket/remove admin/forwarding/close_gaps'),
       ...v1('admin/restore admin/tsdb/clean_tombstones admin/tsdb/snapshot'),
+      ...v1('admin/tokens admin/tokens/create admin/tokens/revoke'),
       '/-/reload',
       '/debug/pprof/heap',
       '/debug/pprof/profile',
@@ -66,7 +68,7 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
 };
 
 /** They need `admin`, but change nothing. */
-const adminReads = ['/api/v1/admin/cluster/room', '/debug/pprof/heap', '/debug/pprof/profile'];
+const adminReads = ['/api/v1/admin/tokens', '/api/v1/admin/cluster/room', '/debug/pprof/heap', '/debug/pprof/profile'];
 
 /** The handlers are created, but not called. */
 const routes: readonly NodeRoute[] = await routesOfNode();
@@ -101,7 +103,7 @@ test('the table has the access and the tenancy of every route', () => {
 test('routes that only read accept only methods that read, or POST for a query', () => {
   for (const { access, methods, path } of routes) {
     const ofChanges = adminReads.includes(path) ? ['GET'] : ['POST', 'PUT', 'DELETE'];
-    const allowed = access === 'public' || access === 'read' ? ['GET', 'HEAD', 'POST'] : ofChanges;
+    const allowed = access === 'public' || access === 'read' ? ['GET', 'HEAD', 'OPTIONS', 'POST'] : ofChanges;
     assert.ok(
       methods.every((method) => allowed.includes(method)),
       `${path}: ${methods.join()}`,
@@ -118,7 +120,7 @@ test('changing routes refuse foreign pages and host names, and unknown parameter
     [/HOST_REFUSED/, { host: 'evil.example:9080', origin: 'http://evil.example:9080' }],
   ];
   try {
-    assert.equal(changing.length, 31);
+    assert.equal(changing.length, 34);
     for (const { path, methods, access } of changing) {
       for (const method of methods) {
         for (const [expected, headers] of strangers) {
@@ -146,7 +148,7 @@ test('changing routes refuse foreign pages and host names, and unknown parameter
   }
 });
 
-test('an origin that an option names may read and change, and others may no longer read', async () => {
+test('an origin that an option names may read and change, and others may not read', async () => {
   const { node, url } = await startTestNode(undefined, {
     'http-cors-origin': String.raw`https://ops\.example`,
     'http-host-names': 'metrics.example',
@@ -169,7 +171,51 @@ test('an origin that an option names may read and change, and others may no long
   }
 });
 
-test('admin routes can be turned off, and health, reading and writing still work', async () => {
+test('by default no other origin reads, and a browser without a login must use a name of the node', async () => {
+  const { node, url } = await startTestNode(undefined, { 'web-external-url': 'https://metrics.example' });
+  const browser = { 'user-agent': 'Mozilla/5.0' };
+  const forwarded = { 'user-agent': 'Grafana/12', 'accept-language': 'en', 'sec-fetch-site': 'same-origin' };
+  const expected: [string, Record<string, string>, number][] = [
+    ['evil.example', browser, 403],
+    ['evil.example', { 'user-agent': 'Grafana/12', 'accept-language': '', connection: 'keep-alive' }, 403],
+    ['timbala:9080', forwarded, 200],
+    ['timbala:9080', {}, 200],
+    ...['localhost:1', 'box', '[::1]', 'metrics.example'].map((host): (typeof expected)[0] => [host, browser, 200]),
+  ];
+  try {
+    await node.ready;
+    for (const path of ['/api/v1/query?query=1', '/metrics', '/api/v1/status/flags']) {
+      const foreign = await send(url + path, 'GET', { origin: 'https://evil.example' });
+      assert.equal(foreign.headers['access-control-allow-origin'], undefined);
+      for (const [host, headers, status] of expected)
+        assert.equal((await send(url + path, 'GET', { ...headers, host })).status, status, `${host} ${path}`);
+    }
+  } finally {
+    await node.close();
+  }
+});
+
+test('probes answer HEAD and OPTIONS with the status of GET', async () => {
+  // Its peer does not run, so it never becomes ready.
+  const { node, url } = await startTestNode(undefined, {
+    'gossip-bind-addr': await freeAddress(),
+    peers: await freeAddress(),
+  });
+  try {
+    for (const method of ['GET', 'HEAD', 'OPTIONS']) {
+      const statuses = ['healthy', 'ready', 'may-stop'].map(
+        async (name) => (await send(`${url}/-/${name}`, method)).status,
+      );
+      assert.deepEqual(await Promise.all(statuses), [200, 503, 200], method);
+    }
+    const preflight = { origin: 'https://a.example', 'access-control-request-method': 'GET' };
+    assert.equal((await send(`${url}/-/ready`, 'OPTIONS', preflight)).status, 204);
+  } finally {
+    await node.close();
+  }
+});
+
+test('admin routes can be turned off, and health, reading, writing and tokens still work', async () => {
   const { node, url } = await startTestNode(undefined, { 'http-admin': 'off' });
   try {
     await node.ready;
@@ -178,7 +224,7 @@ test('admin routes can be turned off, and health, reading and writing still work
         const { status, text } = await send(url + path, method);
         assert.equal(
           status === 403 && text.includes('ADMIN_DISABLED'),
-          access === 'admin' || access === 'rules',
+          (access === 'admin' && !path.includes('/tokens')) || access === 'rules',
           `${method} ${path}: ${status}`,
         );
       }

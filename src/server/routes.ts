@@ -23,6 +23,7 @@ export function nodeRoutes(
     ...writeRoutes(services),
     ...queryRoutes(services.queries),
     ...documentRoutes(services.documents, services.tenantSwitch),
+    ...services.tokens.routes(),
     ...reloadRoutes(reload),
     ...statusRoutes(services),
     ...storageRoutes(services),

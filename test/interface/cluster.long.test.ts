@@ -118,7 +118,7 @@ test('a single node says what it holds, that there is one copy, and how to add n
     await commands.first().waitFor();
     for (const command of await commands.allTextContents()) {
       assert.ok(command.startsWith(`timbala --data-directory='${directory}/Anna'\\''s $metrics/data' `), command);
-      assert.match(command, / --config-file=.* --retention=100y .*--peers=10.0.0.1,10.0.0.2,10.0.0.3$/);
+      assert.match(command, / --config-file=.* --retention=100y .*--key-file=.* --peers=10.0.0.1,10.0.0.2,10.0.0.3$/);
     }
     await site.takeScreenshots('cluster-single');
     await site.close();

@@ -13,7 +13,10 @@ test('an old link leads to the page to log in, then to where it was meant to lea
   if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
   const directory = temporaryDirectory('log-in');
   const file = join(directory, 'web.yml');
-  writeFileSync(file, `basic_auth_users:\n  alice: ${hashSync('correct horse', 4)}\n`);
+  writeFileSync(
+    file,
+    `basic_auth_users:\n  alice: ${hashSync('correct horse', 4)}\ntimbala: {roles: {alice: [admin]}}\n`,
+  );
   let node: ServerProcess | undefined;
   try {
     node = await startTimbala({ directory: join(directory, 'node'), extraArguments: ['--web-config-file', file] });

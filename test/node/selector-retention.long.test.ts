@@ -80,7 +80,10 @@ test("a tenant's entry hides only its series, and only operators see it", async 
     token('shop', 'roles: [read, write], tenants: [shop]'),
   ];
   const webFile = join(shell.directory, 'web.yml');
-  writeFileSync(webFile, `basic_auth_users: {root: '${hashSync('secret', 4)}'}\ntimbala: {tokens: [${tokens.join()}]}`);
+  writeFileSync(
+    webFile,
+    `basic_auth_users: {root: '${hashSync('secret', 4)}'}\ntimbala: {roles: {root: [admin]}, tokens: [${tokens.join()}]}`,
+  );
   const { node, url } = await startTestNode(undefined, { 'web-config-file': webFile });
   context.after(() => node.close());
   await node.ready;

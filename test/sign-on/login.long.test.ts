@@ -227,5 +227,5 @@ test('a login needs the external URL, and in a cluster a gossip key', async () =
     /WEB_CONFIG: .*line \d+: timbala\.oidc\.login: .*--web-external-url/,
   );
   const member = { ...given, 'web-external-url': site, 'gossip-bind-addr': await freeAddress() };
-  await assert.rejects(startTestNode(undefined, member), /timbala\.oidc\.login: .*--gossip-key-file/);
+  await assert.rejects(startTestNode(undefined, member), /timbala\.oidc\.login: .*--key-file/);
 });

@@ -26,7 +26,10 @@ before(async () => {
   const hash = hashSync('SECRET-password', 4);
   const webConfig = join(shell.directory, 'web.yml');
   const tokens = [{ name: 'SECRET-name', sha256: createHash('sha256').update('x').digest('hex'), roles: ['read'] }];
-  const users = { basic_auth_users: { alice: hash, viewer: hash }, timbala: { roles: { viewer: ['read'] }, tokens } };
+  const users = {
+    basic_auth_users: { alice: hash, viewer: hash },
+    timbala: { roles: { alice: ['admin'], viewer: ['read'] }, tokens },
+  };
   writeFileSync(webConfig, JSON.stringify(users));
   // Nothing listens there.
   const nobody = await freeAddress();

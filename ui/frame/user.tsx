@@ -36,6 +36,7 @@ export function User() {
   useLoaded('user', askUser);
   if (!user.value?.isLogInOn) return null;
   const { name, displayName = name, roles, series, tenants = [] } = user.value;
+  if (name === '') return <a href={new URL('login', nodeUrl).href}>Log in</a>;
   const hasChoice = tenants.length > 1 || tenants.includes('*');
   return (
     <>

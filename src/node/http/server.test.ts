@@ -1,6 +1,7 @@
 // The HTTP port over real sockets, in some tests byte by byte.
 import assert from 'node:assert/strict';
 import { connect, type ListenOptions, Server, type Socket } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startIdleMs } from '../../../test/support/waiting.ts';
@@ -15,7 +16,7 @@ interface Served {
   open(text: string): Promise<{ socket: Socket; closed: Promise<string> }>;
 }
 
-async function serve(handlers: Readonly<Record<string, HttpHandler>>): Promise<Served> {
+async function serve(handlers: Readonly<Record<string, HttpHandler>>, host = '127.0.0.1'): Promise<Served> {
   const errors: string[] = [];
   const log: Log = {
     debug() {},
@@ -25,7 +26,7 @@ async function serve(handlers: Readonly<Record<string, HttpHandler>>): Promise<S
     child: () => log,
   };
   const routes = Object.entries(handlers).map(([path, handler]) => ({ methods: ['GET', 'POST'], path, handler }));
-  const server = await new SocketHttp(log).listen('127.0.0.1', 0, routes);
+  const server = await new SocketHttp(log).listen(host, 0, routes);
   const open = async (text: string): Promise<{ socket: Socket; closed: Promise<string> }> => {
     const socket = connect(server.address.port, '127.0.0.1');
     let received = '';
@@ -296,3 +297,18 @@ test('without IPv6 on the machine, every interface means all of IPv4', async (t)
   await server.close(0);
   await assert.rejects(new SocketHttp(log).listen('::', 0, routes), /HTTP_BIND_FAILED/, 'as it was asked for');
 });
+
+const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === '::1'));
+
+test(
+  'localhost is served over IPv4 and IPv6, until the server closes',
+  { skip: !hasIpv6 && 'SKIPPED, NOT PROVED: no IPv6' },
+  async () => {
+    const { server } = await serve({ '/': ({ clientAddress }) => ok(clientAddress) }, 'localhost');
+    const ask = async (host: string): Promise<string> => (await fetch(`http://${host}:${server.address.port}/`)).text();
+    assert.deepEqual([await ask('127.0.0.1'), await ask('[::1]')], ['127.0.0.1', '::1']);
+    await assert.rejects(ask('127.0.0.2'));
+    await server.close(1000);
+    await assert.rejects(ask('[::1]'));
+  },
+);

@@ -1,8 +1,10 @@
 // The HTTP port, implemented with fastify. Fastify routes requests and manages connections, but neither parses bodies
 // nor writes answers. So a handler can refuse a request before its body is read, and can stream its answer as fast as
 // the client reads.
+import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Socket } from 'node:net';
+import { createServer, type Server, type Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import { fastify, type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import {
   discard,
@@ -66,6 +68,10 @@ class SocketRequest implements HttpRequest {
     this.clientAddress = message.socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '') ?? '';
     this.#message = message;
     this.#response = response;
+  }
+
+  get hasVerifiedCertificate(): boolean {
+    return (this.#message.socket as Partial<TLSSocket>).authorized === true;
   }
 
   header(name: string): string | undefined {
@@ -261,12 +267,13 @@ export class SocketHttp implements Http {
     };
     server.server.on('connection', track).on('secureConnection', track);
     secure?.attach(server.server);
-    await bind(server, host, port, this.#log);
+    const second = await bind(server, host, port, this.#log);
     return {
       address: boundAddress(server),
       setTls: (changed) => secure?.change(changed),
       close: (graceMs) => {
         this.#isClosing = true;
+        second?.close();
         return closeServer(server, sockets, graceMs);
       },
     };
@@ -294,18 +301,27 @@ export class SocketHttp implements Http {
   }
 }
 
-/** An empty host means every interface. Throws HTTP_BIND_FAILED. */
-async function bind(server: FastifyInstance, host: string, port: number, log: Log): Promise<void> {
-  const isIpv6Missing = (error: unknown): boolean => host === '' && hasCode(error, 'EAFNOSUPPORT', 'EADDRNOTAVAIL');
+/** Returns the second listener that `localhost` needs. Throws HTTP_BIND_FAILED. */
+async function bind(server: FastifyInstance, host: string, port: number, log: Log): Promise<Server | undefined> {
+  const withoutIpv6 = (error: unknown): undefined => {
+    if (!hasCode(error, 'EAFNOSUPPORT', 'EADDRNOTAVAIL')) throw error;
+    log.info('http-ipv4-only', { reason: errorMessage(error) });
+  };
   try {
-    try {
+    if (host === '') {
       // '::' accepts IPv4 connections, too.
-      await server.listen({ port, host: host === '' ? '::' : host });
-    } catch (error) {
-      if (!isIpv6Missing(error)) throw error;
-      log.info('http-ipv4-only', { reason: errorMessage(error) });
-      await server.listen({ port, host: '0.0.0.0' });
+      if (!(await server.listen({ port, host: '::' }).catch(withoutIpv6)))
+        await server.listen({ port, host: '0.0.0.0' });
+      return undefined;
     }
+    const isLocalhost = host.toLowerCase() === 'localhost';
+    await server.listen({ port, host: isLocalhost ? '127.0.0.1' : host });
+    if (!isLocalhost) return undefined;
+    // Fastify would start a second HTTP server, without our checks of client certificates. These connections go to the first.
+    const second = createServer({ allowHalfOpen: true, noDelay: true }, (socket) =>
+      server.server.emit('connection', socket),
+    );
+    return await once(second.listen(boundAddress(server).port, '::1'), 'listening').then(() => second, withoutIpv6);
   } catch (cause) {
     await server.close();
     throw new TimbalaError('HTTP_BIND_FAILED', `${host || '*'}:${port}: ${errorMessage(cause)}`, { cause });

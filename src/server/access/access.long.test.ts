@@ -10,6 +10,7 @@ import { Agent, request } from 'undici';
 import { freeAddress } from '../../../test/support/ports.ts';
 import { hasOpenssl, signsNobody, TestCertificates } from '../../../test/fixtures/node/certificates.ts';
 import {
+  newKeyFile,
   oneSample,
   postWrite,
   startTestNode,
@@ -31,8 +32,10 @@ basic_auth_users:
   alice: ${hashOf('correct horse')}
   grafana: ${hashOf('panels')}
   prometheus: ${hashOf('ä: samples')}
+  newcomer: ${hashOf('timbala_hello')}
 timbala:
   roles:
+    alice: [admin]
     grafana: [read]
     prometheus: [write]
   tokens:
@@ -67,11 +70,14 @@ test('each user may do what the file allows, and others can only read the health
   await withNode(users, async ({ url }) => {
     const statusOf = async (method: string, path: string, headers: Record<string, string>): Promise<number> =>
       (await fetch(url + path, { method, headers, redirect: 'manual' })).status;
-    const refused = [401, 401, 401];
+    const refused = [401, 503, 401];
     const expected: [Record<string, string>, number[]][] = [
       // Without a body, the handler itself answers 400, which shows that access was granted.
       [basic('alice', 'correct horse'), [200, 400, 204]],
-      [basic('grafana', 'panels'), [200, 403, 403]],
+      [basic('grafana', 'panels'), [200, 503, 403]],
+      // A user without a role is no admin.
+      [basic('newcomer', 'timbala_hello'), [200, 400, 403]],
+      [basic('any name', 'token-1'), [200, 400, 403]],
       [basic('prometheus', 'ä: samples'), [403, 400, 403]],
       [{ authorization: 'Bearer token-1' }, [200, 400, 403]],
       [{ authorization: 'bearer  token-2' }, refused],
@@ -90,7 +96,7 @@ test('each user may do what the file allows, and others can only read the health
       assert.deepEqual(found, statuses, JSON.stringify(headers));
     }
     const top = await fetch(`${url}/api/v1/status/top_queries`, { headers: basic('grafana', 'panels') });
-    assert.match(await top.text(), /"httpRequest":\{"clientIP":"127\.0\.0\.1","user":"(?:alice|grafana|ci)"/);
+    assert.match(await top.text(), /"httpRequest":\{"clientIP":"127\.0\.0\.1","user":"(?:alice|grafana|newcomer|ci)"/);
     for (const path of ['/-/healthy', '/-/ready', '/login']) assert.equal(await statusOf('GET', path, {}), 200, path);
     const asked = await request(url + query);
     assert.match(String(asked.headers['www-authenticate']), /^Basic /);
@@ -160,14 +166,14 @@ test('a browser is sent to the log-in page, and then back to the requested page'
   });
 });
 
-test('the log-in page names the gossip key if a browser comes back to it in a cluster without one', async () => {
+test('the log-in page names the key if a browser comes back to it in a cluster without one', async () => {
   const isKeyNamed = async (url: string, cookie: string): Promise<boolean> =>
-    (await (await fetch(`${url}/login`, { headers: { cookie } })).text()).includes('--gossip-key-file');
+    (await (await fetch(`${url}/login`, { headers: { cookie } })).text()).includes('--key-file');
   const cluster = async (): Promise<Record<string, string>> => ({ 'gossip-bind-addr': await freeAddress() });
   for (const [options, lacksKey] of [
     [{}, false],
     [await cluster(), true],
-    [{ ...(await cluster()), 'gossip-key-file': 'gossip.key' }, false],
+    [{ ...(await cluster()), 'key-file': newKeyFile() }, false],
   ] as const) {
     await withNode(
       users,

@@ -1,2 +1,4 @@
 export type { AccessHealth } from './health.ts';
-export { WebAccess, type WebAccessPorts } from './web-access.ts';
+export { type AccessOpening, noteAccessChecked, openAccess, type OpeningPorts } from './opening.ts';
+export { TokenService } from './tokens.ts';
+export { WebAccess } from './web-access.ts';

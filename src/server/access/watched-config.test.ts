@@ -40,9 +40,6 @@ test('a file that has lost all users and tokens is reported, and never turns the
     await clock.advance(5 * secondMs);
   }
   assert.deepEqual(changes, [['alice'], ['bob']]);
-  assert.match(
-    JSON.stringify(log.lines),
-    /web-config-not-read.*put them back, or else the next start turns authentication off/,
-  );
+  assert.match(JSON.stringify(log.lines), /web-config-not-read.*put them back, or restart the node/);
   watched.close();
 });

@@ -1,9 +1,9 @@
 // The web configuration file while the node runs. A new content without any log-in is a mistake: the file may have been
 // cut off, or have come from a template that failed.
+import { hasLogIn, loadWebConfig, logInConflict, type Role, type WebConfig } from '../../access/index.ts';
 import { beside, errorFields, TimbalaError } from '../../base/index.ts';
 import { type Clock, type Log, type OperatorFiles, withFiles } from '../../ports/index.ts';
 import { openWatchedFile, type WatchedFile } from '../watched-file.ts';
-import { hasLogIn, parseWebConfig, type WebConfig } from '../../access/index.ts';
 
 export interface WatchedWebConfig extends Pick<WatchedFile<WebConfig>, 'config' | 'reload' | 'close'> {
   watch(onChange: (config: WebConfig) => void): void;
@@ -11,12 +11,20 @@ export interface WatchedWebConfig extends Pick<WatchedFile<WebConfig>, 'config' 
   refusedPlace(): string | undefined;
 }
 
-/** Throws WEB_CONFIG. `loginObstacle`: why browsers could not log in at a provider on this node. */
+/** What the options of the node rule out. */
+export interface WebObstacles {
+  /** Why browsers could not log in at a provider. */
+  readonly login?: string | undefined;
+  readonly anonymousRoles?: readonly Role[] | undefined;
+}
+
+/** Throws WEB_CONFIG. */
 export async function openWebConfig(
   path: string,
   { clock, log, files }: { readonly clock: Clock; readonly log: Log; readonly files: OperatorFiles },
-  loginObstacle?: string,
+  { login: loginObstacle, anonymousRoles }: WebObstacles = {},
 ): Promise<WatchedWebConfig> {
+  const { parseWebConfig } = await loadWebConfig();
   const file = await openWatchedFile({
     clock,
     files,
@@ -35,9 +43,11 @@ export async function openWebConfig(
     file.watch((config) => {
       if (isLogInOn && !hasLogIn(config)) {
         const what =
-          'the file no longer has any user or token, nor oidc; put them back, or else the next start turns authentication off';
+          'the file no longer has any user or token, nor oidc; put them back, or restart the node to end that log-in';
         throw new TimbalaError('WEB_CONFIG', `${path}: ${what}`);
       }
+      const conflict = logInConflict(config, anonymousRoles);
+      if (conflict) throw new TimbalaError('WEB_CONFIG', `${path}: ${conflict}, and restart the node`);
       onChange(config);
       isLogInOn = hasLogIn(config);
       log.info('web-config-read', { path });

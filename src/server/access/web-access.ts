@@ -1,16 +1,19 @@
-// Applies the web configuration file to the HTTP server: log-in, headers and certificates, also after changes of the
-// file.
-import { Gate, type GatePorts, noSession, sessionCookiesOf, type WebConfig } from '../../access/index.ts';
+// Connects the gate with the HTTP server: log-in, headers and certificates, also after changes of the web configuration file.
+import {
+  type ApiToken,
+  Gate,
+  type GatePorts,
+  noSession,
+  sessionCookiesOf,
+  type WebConfig,
+} from '../../access/index.ts';
 import type { LogInControl } from '../../api/index.ts';
-import type { HttpServer, HttpTls, Log, OperatorFiles } from '../../ports/index.ts';
+import type { HttpServer, HttpTls, Log } from '../../ports/index.ts';
 import type { NodeConfig } from '../config.ts';
 import type { Origins } from '../origins.ts';
 import { type AccessHealth, accessHealth, restartReason } from './health.ts';
-import { openWebConfig, type WatchedWebConfig } from './watched-config.ts';
-
-export interface WebAccessPorts extends GatePorts {
-  readonly files: OperatorFiles;
-}
+import { type AccessOpening, lacksSharedKey } from './opening.ts';
+import type { WatchedWebConfig } from './watched-config.ts';
 
 /** Rules that let in clients without any certificate are equal: showing none is always possible. */
 const strictness: Readonly<Record<HttpTls['clients'], number>> = {
@@ -21,40 +24,30 @@ const strictness: Readonly<Record<HttpTls['clients'], number>> = {
   verified: 2,
 };
 
-type Surroundings = Pick<NodeConfig, 'externalUrl' | 'cluster' | 'keyFile'>;
-
-const lacksSharedKey = ({ cluster, keyFile }: Surroundings): boolean => cluster !== undefined && keyFile === undefined;
-
-function loginObstacle(node: Surroundings): string | undefined {
-  if (!node.externalUrl)
-    return 'the provider must send browsers back to a fixed URL; set --web-external-url, and restart the node';
-  if (lacksSharedKey(node))
-    return 'a login may end on another member than it began; set --gossip-key-file on all members';
-  return undefined;
-}
-
 export class WebAccess {
   readonly gate: Gate;
-  readonly #watched: WatchedWebConfig;
+  readonly #watched: WatchedWebConfig | undefined;
   readonly #log: Log;
   #config: WebConfig;
   #needsRestart = false;
 
-  /** Throws WEB_CONFIG. */
-  static async open(
-    path: string,
-    node: Surroundings,
-    ports: WebAccessPorts,
-    sessionKeys: readonly Uint8Array[],
-  ): Promise<WebAccess> {
-    return new WebAccess(await openWebConfig(path, ports, loginObstacle(node)), ports, sessionKeys);
-  }
-
-  private constructor(watched: WatchedWebConfig, ports: WebAccessPorts, sessionKeys: readonly Uint8Array[]) {
+  constructor(
+    { web, watched, keys }: AccessOpening,
+    node: NodeConfig,
+    ports: GatePorts,
+    storedTokens: () => readonly ApiToken[],
+  ) {
     this.#log = ports.log;
     this.#watched = watched;
-    this.#config = this.#watched.config;
-    this.gate = new Gate(this.#config, ports, sessionKeys);
+    this.#config = web;
+    // The check at the start has kept a node with neither option on loopback, unless its file lets no stranger in.
+    const anonymousRoles = node.anonymousRoles ?? (node.keyFile === undefined ? ['admin'] : []);
+    this.gate = new Gate(web, ports, keys, { anonymousRoles, storedTokens });
+  }
+
+  /** False: anyone who reaches the port may do everything. */
+  get hasAuthentication(): boolean {
+    return this.gate.isLogInOn || this.tls?.clients === 'verified';
   }
 
   get tls(): HttpTls | undefined {
@@ -71,7 +64,7 @@ export class WebAccess {
    */
   serve(server: HttpServer): void {
     this.#warnIfNoClientIsAllowed();
-    this.#watched.watch((changed) => {
+    this.#watched?.watch((changed) => {
       let { tls } = this.#config;
       if (tls && changed.tls && strictness[changed.tls.clients] >= strictness[tls.clients]) {
         server.setTls(changed.tls);
@@ -79,18 +72,20 @@ export class WebAccess {
       }
       this.#needsRestart = tls !== changed.tls;
       if (this.#needsRestart) this.#log.warn('web-config-needs-restart', { reason: `the file ${restartReason}` });
-      this.gate.configure(changed);
       this.#config = { ...changed, tls };
+      this.gate.configure(this.#config);
       this.#warnIfNoClientIsAllowed();
     });
   }
 
   /** Rejects with the mistake of the file, and then changes nothing. */
-  reload(): Promise<void> {
-    return this.#watched.reload();
+  async reload(): Promise<void> {
+    await this.#watched?.reload();
   }
 
-  async health(): Promise<AccessHealth> {
+  /** Undefined without a web configuration file. */
+  async health(): Promise<AccessHealth | undefined> {
+    if (!this.#watched) return undefined;
     return accessHealth({
       providerFailure: await this.gate.providerFailure(),
       hasProvider: this.#config.oidc !== undefined,
@@ -106,13 +101,14 @@ export class WebAccess {
     this.#log.warn('web-config-allows-no-client', { reason });
   }
 
-  logInControl(origins: Origins, node: Surroundings): LogInControl {
+  logInControl(origins: Origins, node: NodeConfig): LogInControl {
     const [{ gate }, { externalUrl }] = [this, node];
     const isSecure = this.tls !== undefined || externalUrl?.protocol === 'https:';
     const site = { url: externalUrl && new URL(externalUrl.href.replace(/\/*$/, '/')), isSecure };
     return {
       isOn: () => gate.isLogInOn,
       hasPasswords: () => gate.hasPasswords,
+      hasTokens: () => gate.hasTokens,
       provider: () => gate.providerLogIn(site),
       logIn: async (user, password, request) => {
         const session = await gate.logIn(user, password);
@@ -121,12 +117,12 @@ export class WebAccess {
       logOut: (request) => gate.replaceSession(request, noSession, site),
       originRefusal: (request) => origins.refusal(request),
       hasUnsharedSession: (request) => lacksSharedKey(node) && sessionCookiesOf(request).length > 0,
-      identify: (request) => gate.identify(request),
+      identify: async (request) => (await gate.identify(request)) ?? gate.namelessOf(request),
     };
   }
 
   async close(): Promise<void> {
-    this.#watched.close();
+    this.#watched?.close();
     await this.gate.close();
   }
 }

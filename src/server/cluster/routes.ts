@@ -31,7 +31,7 @@ export function clusterRoutes(services: NodeServices): NodeRoute[] {
     route('read', 'GET /api/v1/status/cluster', 'The cluster as this node sees it', status),
     route(
       'public',
-      'GET HEAD /-/may-stop',
+      'GET HEAD OPTIONS /-/may-stop',
       'Reports whether it is safe to stop this node now',
       mayStopHandler(mayStop),
       {

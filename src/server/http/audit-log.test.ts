@@ -16,7 +16,10 @@ let started: TestNode;
 before(async () => {
   const file = join(directory, 'web.yml');
   const hash = hashSync('secret', 4);
-  writeFileSync(file, `basic_auth_users: {alice: "${hash}", grafana: "${hash}"}\ntimbala: {roles: {grafana: [read]}}`);
+  writeFileSync(
+    file,
+    `basic_auth_users: {alice: "${hash}", grafana: "${hash}"}\ntimbala: {roles: {alice: [admin], grafana: [read]}}`,
+  );
   started = await startTestNode(undefined, { 'web-config-file': file });
   await started.node.ready;
 });

@@ -1,23 +1,23 @@
 // The HTTP server of a node. Each request passes the checks before its route: log-in, origin of web pages, limits. It
 // also starts traces, and knows the address for browsers.
-import { type KeptTrace, type LogInControl, noLogIn } from '../../api/index.ts';
+import { AnonymousClients, type ApiToken, type GatePorts } from '../../access/index.ts';
+import type { KeptTrace, LogInControl, Problem } from '../../api/index.ts';
 import type { Tenants } from '../../model/index.ts';
 import type { Http, HttpServer } from '../../ports/index.ts';
-import type { AccessHealth, WebAccess, WebAccessPorts } from '../access/index.ts';
+import { type AccessHealth, type AccessOpening, type OpeningPorts, WebAccess } from '../access/index.ts';
 import { AuditLog } from './audit-log.ts';
 import { formatHostPort, type NodeConfig } from '../config.ts';
 import { browserUrl, externalRoutes, webUrlForPeers } from './external-url.ts';
 import { adviceForPath } from './foreign-paths.ts';
 import { byPath, commonHeaders, guarded, type Guards, newFormRoom } from './middleware.ts';
-import { authenticates, openPort, type OpenPort } from './open-ports.ts';
+import { type OpenPort, openPorts } from './open-ports.ts';
+import type { HostPort } from '../options.ts';
 import { Origins } from '../origins.ts';
 import type { NodeRoute } from '../route.ts';
 import { openTraces, type Traces } from '../tracing/index.ts';
 
-export interface HttpFrontPorts extends WebAccessPorts {
+export interface HttpFrontPorts extends GatePorts, OpeningPorts {
   readonly http: Http;
-  /** Reads the keys for gossip; the first encrypts. Empty: gossip is not encrypted. Throws GOSSIP_KEY. */
-  readonly gossipKeys: () => Promise<readonly Uint8Array[]>;
 }
 
 export interface HttpFrontFacts {
@@ -25,6 +25,7 @@ export interface HttpFrontFacts {
   readonly hostName: string;
   /** Name of this node in its cluster. Undefined for a single node, and until it has joined. */
   nameInCluster(): string | undefined;
+  storedTokens(): readonly ApiToken[];
 }
 
 export class HttpFront {
@@ -32,34 +33,25 @@ export class HttpFront {
   readonly #ports: HttpFrontPorts;
   readonly #origins: Origins;
   readonly #traces: Traces;
-  /** Undefined: everyone has access, without TLS. */
-  readonly #access: WebAccess | undefined;
+  readonly #access: WebAccess;
+  readonly #bind: HostPort;
+  /** Only while a node with a key has anonymous roles. */
+  readonly #anonymousClients: AnonymousClients | undefined;
   #server: HttpServer | undefined;
 
-  /** Throws WEB_CONFIG. */
-  static async open(config: NodeConfig, ports: HttpFrontPorts, facts: HttpFrontFacts): Promise<HttpFront> {
-    const { webConfigFile } = config;
-    if (webConfigFile === undefined) return new HttpFront(config, ports, facts, undefined);
-    // Loaded only if it is used: most nodes run without a log-in.
-    const { WebAccess: Access } = await import('../access/index.ts');
-    return new HttpFront(
-      config,
-      ports,
-      facts,
-      await Access.open(webConfigFile, config, ports, await ports.gossipKeys()),
-    );
-  }
-
-  private constructor(
+  constructor(
     config: NodeConfig,
     ports: HttpFrontPorts,
-    { version, hostName, nameInCluster }: HttpFrontFacts,
-    access: WebAccess | undefined,
+    { version, hostName, nameInCluster, storedTokens }: HttpFrontFacts,
+    opening: AccessOpening,
   ) {
     const { httpCorsOrigin, httpHostNames, httpBind, httpAdvertise, cluster, externalUrl, traceUrl } = config;
     this.#config = config;
     this.#ports = ports;
-    this.#access = access;
+    this.#access = new WebAccess(opening, config, ports, storedTokens);
+    this.#bind = opening.bind;
+    if (config.keyFile !== undefined && config.anonymousRoles?.length)
+      this.#anonymousClients = new AnonymousClients(ports.clock);
     const advertised = [httpAdvertise.host, httpBind.host, cluster?.gossipAdvertise.host ?? ''];
     const names = [hostName, ...advertised, ...httpHostNames].filter(Boolean);
     this.#origins = new Origins(httpCorsOrigin, names, externalUrl);
@@ -70,13 +62,13 @@ export class HttpFront {
   /** What the routes need from this class. */
   get pageControls(): { logIn: LogInControl; trace(traceId: string, tenants: Tenants): readonly KeptTrace[] } {
     return {
-      logIn: this.#access?.logInControl(this.#origins, this.#config) ?? noLogIn,
+      logIn: this.#access.logInControl(this.#origins, this.#config),
       trace: (traceId, tenants) => this.#traces.get(traceId, tenants),
     };
   }
 
   get #isSecure(): boolean {
-    return this.#access?.tls !== undefined;
+    return this.#access.tls !== undefined;
   }
 
   /** Throws HTTP_BIND_FAILED, HTTP_TLS. */
@@ -85,7 +77,7 @@ export class HttpFront {
     guards: Pick<Guards, 'metrics' | 'writeRoom' | 'admission' | 'isReady' | 'tenantSwitch'>,
   ): Promise<void> {
     const { clock, http, log } = this.#ports;
-    const { httpBind, isHttpAdminOn: isAdminOn, externalUrl, variableOptions } = this.#config;
+    const { isHttpAdminOn: isAdminOn, externalUrl, variableOptions } = this.#config;
     const access = this.#access;
     const allGuards: Guards = {
       ...guards,
@@ -94,24 +86,21 @@ export class HttpFront {
       variableOptions,
       isInCluster: this.#config.cluster !== undefined,
       origins: this.#origins,
-      gate: access?.gate,
+      gate: access.gate,
+      anonymousClients: this.#anonymousClients,
       audit: new AuditLog(clock, log),
       traces: this.#traces,
       formRoom: newFormRoom(clock),
     };
     const reachedRoutes = externalRoutes(byPath(routes.map((route) => guarded(route, allGuards))), externalUrl);
-    const headers = (): Readonly<Record<string, string>> => ({ ...access?.headers, ...commonHeaders });
-    this.#server = await http.listen(httpBind.host, httpBind.port, reachedRoutes, {
+    const headers = (): Readonly<Record<string, string>> => ({ ...access.headers, ...commonHeaders });
+    this.#server = await http.listen(this.#bind.host, this.#bind.port, reachedRoutes, {
       headers,
       adviceForPath,
-      tls: access?.tls,
+      tls: access.tls,
     });
-    access?.serve(this.#server);
-    const open = this.openPort;
-    if (open) {
-      const { event, ...fields } = open;
-      log.warn(event, fields);
-    }
+    access.serve(this.#server);
+    for (const { event, ...fields } of this.openPorts) log.warn(event, fields);
   }
 
   /** Undefined until it listens. */
@@ -120,23 +109,28 @@ export class HttpFront {
   }
 
   get hasAuthentication(): boolean {
-    return authenticates(this.#access);
+    return this.#access.hasAuthentication;
   }
 
   /** Undefined without a web configuration file. */
   async accessHealth(): Promise<AccessHealth | undefined> {
-    return this.#access?.health();
+    return this.#access.health();
   }
 
-  /** Set if anyone on the network can use the API without a log-in. */
-  get openPort(): OpenPort | undefined {
-    return this.address && openPort(this.#config, this.address, this.#access);
+  /** The ports at which anyone on the network can do everything. */
+  get openPorts(): OpenPort[] {
+    return this.address ? openPorts(this.#config, this.address, this.hasAuthentication) : [];
+  }
+
+  /** Lists the addresses that still come without a credential, so it is for operators. */
+  get anonymousProblem(): Problem | undefined {
+    return this.#anonymousClients?.problem();
   }
 
   /** URLs for browsers on this machine and on others; empty until it listens. */
   get urls(): { readonly here: string; readonly elsewhere: string } {
-    const { address } = this;
-    if (!address) return { here: '', elsewhere: '' };
+    if (!this.address) return { here: '', elsewhere: '' };
+    const address = this.#bind.host === 'localhost' ? { ...this.address, host: 'localhost' } : this.address;
     return {
       here: browserUrl(this.#config, address, this.#isSecure),
       elsewhere: webUrlForPeers(this.#config, address, this.#isSecure),
@@ -145,16 +139,15 @@ export class HttpFront {
 
   /** Reads the web configuration file again. Rejects with its mistake. */
   async reload(): Promise<void> {
-    await this.#access?.reload();
+    await this.#access.reload();
   }
 
-  /** Nodes with the same keys accept each other's browser sessions. */
-  setSessionKeys(keys: readonly Uint8Array[]): void {
-    this.#access?.gate.setSessionKeys(keys);
+  setKeys(keys: readonly Uint8Array[]): void {
+    this.#access.gate.setKeys(keys);
   }
 
   async close(graceMs: number): Promise<void> {
     await this.#server?.close(graceMs);
-    await this.#access?.close();
+    await this.#access.close();
   }
 }

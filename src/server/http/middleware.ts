@@ -1,6 +1,6 @@
 // The checks for every HTTP route: access, tenants, requests from pages of other origins, overload, memory of bodies, and metrics.
 // A handler gets only requests that passed them, and its errors become answers. Every request for an `admin` or `rules` route is logged.
-import type { Gate } from '../../access/index.ts';
+import type { Admission, AnonymousClients, Gate } from '../../access/index.ts';
 import {
   answeringErrors,
   ApiError,
@@ -10,14 +10,14 @@ import {
   toApiError,
 } from '../../api/index.ts';
 import { mib, type Span } from '../../base/index.ts';
-import { defaultTenant, onlyTenant, tenantsText } from '../../model/index.ts';
+import { defaultTenant, onlyTenant, protocolHeader, tenantsText } from '../../model/index.ts';
 import type { Clock, HttpAnswer, HttpHandler, HttpRequest, HttpRoute, Log } from '../../ports/index.ts';
 import type { AuditLog } from './audit-log.ts';
 import { BodyRoom, type HeldBody } from '../body-room.ts';
 import { formsBytesMax } from '../bounds.ts';
 import type { WriteAdmission } from '../cluster/write-admission.ts';
 import type { NodeMetrics } from '../metrics/node-metrics.ts';
-import type { Origins } from '../origins.ts';
+import { isDirectlyFromBrowser, type Origins } from '../origins.ts';
 import type { Access, NodeRoute } from '../route.ts';
 import { type SettingOrigins, withSettingNotes } from '../setting-notes.ts';
 import { type Caller, callerOf, choose, refuseIfRestricted, tenantHeader } from '../tenants/choice.ts';
@@ -27,8 +27,8 @@ import type { Traces } from '../tracing/index.ts';
 export interface Guards extends SettingOrigins {
   readonly log: Log;
   readonly origins: Origins;
-  /** Undefined: everyone has access. */
-  readonly gate: Gate | undefined;
+  readonly gate: Pick<Gate, 'admit'>;
+  readonly anonymousClients: AnonymousClients | undefined;
   readonly tenantSwitch: Pick<TenantSwitch, 'isOn' | 'turnOn'>;
   /** False: requests for `admin` and `rules` routes are refused. */
   readonly isAdminOn: boolean;
@@ -75,7 +75,7 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
     (error) => guards.log.error('http-handler-failed', { path, error }),
     (text) => withSettingNotes(text, guards),
   );
-  const methods = [...route.methods, 'OPTIONS'];
+  const methods = [...new Set([...route.methods, 'OPTIONS'])];
   const up = '../'.repeat(path.split('/').length - 2);
   const answerAs = async (
     request: HttpRequest,
@@ -100,10 +100,14 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
     }
   };
   const answer = guards.metrics.instrument(path, async (request) => {
-    const admitting = access === 'public' ? undefined : guards.gate?.admit(request, access, logInPath(request, up));
-    const { who, refusal: notLetIn } = admitting ? await admitting : {};
+    const admission: Admission =
+      access === 'public' ? {} : await guards.gate.admit(request, access, logInPath(request, up));
+    const { who, isAnonymous = false } = admission;
+    // A browser will be sent to the login page, so only programs must get their tokens beforehand.
+    if (isAnonymous && access !== 'public' && !isDirectlyFromBrowser(request))
+      guards.anonymousClients?.note(request.clientAddress, access);
     let caller = callerOf(who);
-    let refused = notLetIn ?? refusal(request, access, guards);
+    let refused = refusalAt(route, request, admission) ?? refusal(request, route, isAnonymous, guards);
     try {
       refuseIfRestricted(caller, route);
       // A package asks the running node, whatever its release, whether it may stop.
@@ -122,7 +126,7 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
       : given;
   });
   const withHeaders: HttpHandler = async (request) => {
-    let given: HttpAnswer = request.method === 'OPTIONS' ? { status: 204, headers: {} } : await answer(request);
+    let given: HttpAnswer = isOnlyAsking(request, route) ? { status: 204, headers: {} } : await answer(request);
     if (isBetterElsewhere(access, given, guards))
       given = { ...given, headers: { ...given.headers, connection: 'close' } };
     const { headers } = given;
@@ -132,6 +136,24 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
     return { ...given, headers: { ...headers, ...corsHeaders(request, access, methods, guards.origins), vary } };
   };
   return { methods, path, handler: withHeaders };
+}
+
+/** Some load balancers check health with OPTIONS, so a route may serve that method itself. A browser's preflight never reaches it. */
+const isOnlyAsking = (request: HttpRequest, { methods }: NodeRoute): boolean =>
+  request.method === 'OPTIONS' &&
+  (!methods.includes('OPTIONS') || request.header('access-control-request-method') !== undefined);
+
+/**
+ * A credential or a role can be corrected, so a sender should keep its samples. A command of Timbala gets the true status, because a
+ * person reads it. So does a provider's token that no grant matches.
+ */
+function refusalAt(
+  { isForSenders }: NodeRoute,
+  request: HttpRequest,
+  { who, refusal: refused }: Admission,
+): HttpAnswer | undefined {
+  if (!refused || !isForSenders || request.header(protocolHeader) !== undefined) return refused;
+  return who || refused.status === 401 ? { ...refused, status: 503 } : refused;
 }
 
 /** The last check before a body is read. Throws WRITE_OVERLOADED, or the error of a full room. */
@@ -201,6 +223,7 @@ class CountedRequest implements HttpRequest {
   readonly queryText: string;
   readonly contentLength: number | undefined;
   readonly clientAddress: string;
+  readonly hasVerifiedCertificate: boolean | undefined;
   readonly user: string;
   readonly tenants: Caller['tenants'];
   readonly tenant: string | undefined;
@@ -227,6 +250,7 @@ class CountedRequest implements HttpRequest {
       queryText: this.queryText,
       contentLength: this.contentLength,
       clientAddress: this.clientAddress,
+      hasVerifiedCertificate: this.hasVerifiedCertificate,
     } = request);
     ({ user: this.user, tenants: this.tenants, isBound: this.isBound, isOperator: this.isOperator } = caller);
     this.tenant = onlyTenant(caller.tenants);
@@ -261,9 +285,12 @@ const adminDisabledText =
   'ADMIN_DISABLED: this node runs with --http-admin=off, which turns off deletes and changes to the cluster or its rules; ' +
   'nothing was changed';
 
-function refusal(request: HttpRequest, access: Access, guards: Guards): HttpAnswer | undefined {
-  if (!changes(access)) return undefined;
-  const reason = isAdministration(access) && !guards.isAdminOn ? adminDisabledText : guards.origins.refusal(request);
+function refusal(request: HttpRequest, route: NodeRoute, isAnonymous: boolean, guards: Guards): HttpAnswer | undefined {
+  const { origins, isAdminOn } = guards;
+  const isDisabled = isAdministration(route.access) && !isAdminOn && !route.ignoresAdminSwitch;
+  let reason = isDisabled ? adminDisabledText : undefined;
+  if (changes(route.access)) reason ??= origins.refusal(request);
+  if (isAnonymous) reason ??= origins.anonymousRefusal(request);
   return reason === undefined ? undefined : errorAnswer(new ApiError('forbidden', withSettingNotes(reason, guards)));
 }
 

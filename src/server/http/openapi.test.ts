@@ -40,7 +40,7 @@ const operation = z.strictObject({
     z.strictObject({ description: z.string(), content: content.optional() }),
   ),
 });
-const methodNames = ['get', 'head', 'post', 'put', 'delete'] as const;
+const methodNames = ['get', 'head', 'options', 'post', 'put', 'delete'] as const;
 const operations = Object.fromEntries(methodNames.map((name) => [name, operation.optional()])) as Record<
   (typeof methodNames)[number],
   z.ZodOptional<typeof operation>

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs } from '../../base/index.ts';
-import { openPort } from '../http/open-ports.ts';
+import { openPorts } from '../http/open-ports.ts';
 import { eventProblems, type ProblemSources, problemsOf } from './problems.ts';
 import type { ShownUnreadable, StorageStatusPage } from '../../api/index.ts';
 
@@ -25,7 +25,7 @@ const well: ProblemSources = {
   queryWorkersDiedCount: 0,
   residentBytes: 10,
   memoryBytes: 20,
-  openPort: undefined,
+  openPorts: [],
   file: { placeOf: (keys) => `node.yml at ${keys.join('.')}` },
 };
 
@@ -87,9 +87,9 @@ test('a healthy node has no problems, and each problem has a remedy', () => {
     [{ residentBytes: 21 }, /more memory than its limit/, /--memory/],
     [{ queryWorkersDiedCount: 1 }, /once since the start/, /query-worker-died/],
     [
-      { openPort: openPort({ cluster: undefined, keyFile: undefined }, { host: '::', port: 1 }, undefined) },
+      { openPorts: openPorts({ cluster: undefined }, { host: '::', port: 1 }, false) },
       /^There is no authentication/,
-      /^Define users/,
+      /^Start the node with --key-file/,
     ],
   ];
   for (const [change, what, remedy] of cases) {

@@ -27,7 +27,7 @@ export interface ProblemSources {
   readonly queryWorkersDiedCount: number;
   readonly residentBytes: number;
   readonly memoryBytes: number;
-  readonly openPort: OpenPort | undefined;
+  readonly openPorts: readonly OpenPort[];
   readonly file: Pick<FileInForce, 'placeOf'>;
   /** Of the configuration, of features, and of work that keeps failing. */
   readonly others?: readonly Problem[];
@@ -184,7 +184,10 @@ function pairs({ pairLabels: { found, given } }: ProblemSources): Problem[] {
 
 const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 
-function access({ openPort }: ProblemSources): Problem[] {
-  if (!openPort) return [];
-  return [{ level: 'warning', what: sentence(openPort.reason), remedy: sentence(openPort.remedy) }];
+function access({ openPorts }: ProblemSources): Problem[] {
+  return openPorts.map(({ reason, remedy }) => ({
+    level: 'warning',
+    what: sentence(reason),
+    remedy: sentence(remedy),
+  }));
 }

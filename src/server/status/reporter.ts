@@ -41,7 +41,8 @@ export interface NodeCondition {
   readonly isReady: boolean;
   readonly member: ClusterMember | undefined;
   readonly replay: ReplayReport | undefined;
-  readonly openPort: OpenPort | undefined;
+  readonly openPorts: readonly OpenPort[];
+  readonly anonymousProblem: Problem | undefined;
   /** Undefined until the node listens. */
   readonly hasAuthentication: boolean | undefined;
 }
@@ -227,7 +228,7 @@ export class NodeReporter {
     ]);
     const view = this.#view(compactor, ingester);
     const ofFeatures = await Promise.all(features.map(async (feature) => feature.problems(view, tenants)));
-    const { isReady, member, replay, openPort, hasAuthentication } = condition();
+    const { isReady, member, replay, openPorts, anonymousProblem, hasAuthentication } = condition();
     const problems = problemsOf({
       isReady,
       nowMs: clock.nowMs(),
@@ -242,10 +243,11 @@ export class NodeReporter {
       queryWorkersDiedCount: queries.respawnsCount,
       residentBytes: usage().residentBytes,
       memoryBytes: plan.memoryBytes,
-      openPort,
+      openPorts,
       others: [
         // A reason may name a rule or a series of any tenant.
         ...(tenants === 'all' ? failingWork.problems() : []),
+        ...(tenants === 'all' && anonymousProblem ? [anonymousProblem] : []),
         ...configuration.problems(),
         ...((await this.#sources.accessHealth())?.problems ?? []),
         ...ofFeatures.flatMap((each) => each.problems),

@@ -58,8 +58,8 @@ export function statusRoutes(services: NodeServices): NodeRoute[] {
     body: expositionText(await reporter.collect()),
   });
   const common = [
-    route('public', 'GET HEAD /-/healthy', 'Liveness check', healthyHandler, plainAnswer),
-    route('public', 'GET HEAD /-/ready', 'Readiness check', ready, plainAnswer),
+    route('public', 'GET HEAD OPTIONS /-/healthy', 'Liveness check', healthyHandler, plainAnswer),
+    route('public', 'GET HEAD OPTIONS /-/ready', 'Readiness check', ready, plainAnswer),
     route('read', 'GET /api/v1/features', 'The features that clients can use', features),
     route('read', 'GET /api/v1/status/buildinfo', 'Versions', buildInfoHandler(version, runtimeVersion)),
     route(

@@ -1,7 +1,7 @@
 // The cluster documents as one request sees and changes them. A group of rules belongs to its tenant. `global` is for those who are not
-// bound, and `limits` for operators: it names all tenants, and can make their samples expire.
+// bound, and `limits` for operators: it names all tenants, and can make their samples expire. Tokens have routes of their own.
 import { ApiError, type DocumentControl, overseenBy } from '../../api/index.ts';
-import { groupOfName, limitsName, tenantOfName } from '../../documents/index.ts';
+import { groupOfName, limitsName, tenantOfName, tokenOfName } from '../../documents/index.ts';
 import { defaultTenant, hasTenant } from '../../model/index.ts';
 import type { HttpRequest } from '../../ports/index.ts';
 import { tenantNeeded } from './choice.ts';
@@ -16,9 +16,14 @@ export function documentsOf(request: HttpRequest, all: DocumentControl, tenantSw
   };
   return {
     present: () =>
-      all.present().filter(({ name }) => owns(name) || (!isBound && !tenantSwitch.isOn && !groupOfName(name))),
+      all
+        .present()
+        .filter(({ name }) => tokenOfName(name) === undefined)
+        .filter(({ name }) => owns(name) || (!isBound && !tenantSwitch.isOn && !groupOfName(name))),
     placeOf: (name) => (isBound && !isOperator ? undefined : all.placeOf(name)),
     async change(wish) {
+      if (wish.documents.some(({ name }) => tokenOfName(name) !== undefined))
+        throw new ApiError('bad_data', 'DOCUMENT_INVALID: only timbala token changes tokens; nothing was changed');
       const foreign = wish.documents.find(({ name }) => !owns(name));
       if (foreign) {
         const what = `DOCUMENT_REFUSED: ${JSON.stringify(user)} may not change ${JSON.stringify(foreign.name)}`;

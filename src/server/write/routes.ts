@@ -5,7 +5,7 @@ import { noAnswer, type NodeRoute, plainAnswer, protobufType, route, withTenancy
 import type { NodeServices } from '../services.ts';
 
 const limits = { bodyBytesMax: writeBodyBytesMax, retryAfterSeconds: writeRetryAfterSeconds };
-const remoteWrite = { isFollowed: true, bodyType: protobufType, ...noAnswer };
+const remoteWrite = { isFollowed: true, isForSenders: true, bodyType: protobufType, ...noAnswer };
 const textFormat = { isFollowed: true, parameters: 'extra_label timestamp', bodyType: 'text/plain', ...noAnswer };
 
 export function writeRoutes({ queue, otlp, writeReport, ports }: NodeServices): NodeRoute[] {

@@ -14,6 +14,7 @@ export const stateFiles = {
   bucket: { name: 'bucket', isInSnapshots: false, refusesNewer: true },
   metadata: { name: 'metadata', isInSnapshots: true, refusesNewer: false },
   documents: { name: 'documents', isInSnapshots: true, refusesNewer: false },
+  access: { name: 'access', isInSnapshots: true, refusesNewer: false },
   backupMemory: { name: 'backup-memory', isInSnapshots: true, refusesNewer: false },
   backupId: { name: 'backup-id', isInSnapshots: false, refusesNewer: false },
   // All of backup-id is the id, so the rest has its own file.

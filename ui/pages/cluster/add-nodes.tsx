@@ -29,13 +29,20 @@ async function askOptions(signal: AbortSignal) {
 }
 
 function Steps({ recipe }: { readonly recipe: Recipe }) {
-  const { keyCommand, copiedFiles, ownFiles, newNode, variables, omittedOptions, restart } = recipe;
+  const { keyCommand, needsTokens, copiedFiles, ownFiles, newNode, variables, omittedOptions, restart } = recipe;
   const [ownHost, ...otherHosts] = exampleHosts;
   return (
     <ol>
       {keyCommand && (
         <li>
-          Create a gossip key. It keeps unauthorized nodes from joining, and makes a login valid on all nodes.
+          Create a key. It keeps strangers out of the cluster, and makes a login valid on all nodes.
+          {needsTokens && (
+            <>
+              {' '}
+              Clients will then need a credential, so first give those without one a token from{' '}
+              <code>timbala token create</code>.
+            </>
+          )}
           <Command words={keyCommand} />
         </li>
       )}

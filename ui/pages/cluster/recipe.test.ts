@@ -30,11 +30,11 @@ test('a single node keeps all its options, and new nodes get its log-in, its fil
     '--scrape=on',
     '--http-bind-addr=127.0.0.1:80',
   ];
-  const added = ["--gossip-key-file=/srv/Anna's/gossip.key", '--peers=10.0.0.1,10.0.0.2,10.0.0.3'];
+  const added = ["--key-file=/srv/Anna's/timbala.key", '--peers=10.0.0.1,10.0.0.2,10.0.0.3'];
   assert.deepEqual(passed(recipe.newNode), [...common, ...added]);
   assert.deepEqual(passed(recipe.restart), [...common, '--memory=2GiB', ...added]);
-  assert.deepEqual(recipe.copiedFiles, ['/etc/t.yml', "/srv/Anna's/web.yml", "/srv/Anna's/gossip.key"]);
-  assert.equal(recipe.keyCommand?.at(-1), String.raw`'/srv/Anna'\''s/gossip.key'`);
+  assert.deepEqual(recipe.copiedFiles, ['/etc/t.yml', "/srv/Anna's/web.yml", "/srv/Anna's/timbala.key"]);
+  assert.equal(recipe.keyCommand?.at(-1), String.raw`'/srv/Anna'\''s/timbala.key'`);
   assert.deepEqual(recipe.omittedOptions, ['--memory']);
 });
 

@@ -4,8 +4,10 @@ import type { OptionStatus } from '../../../src/api/status-pages.ts';
 import { absolutePath, shellWord, variableWord } from './command.ts';
 
 export interface Recipe {
-  /** Makes the gossip key that a single node with a web configuration still lacks. */
+  /** Makes the key that a single node still lacks. */
   readonly keyCommand: readonly string[] | undefined;
+  /** True if that key will refuse clients that need no credential now. */
+  readonly needsTokens: boolean;
   /** For each new machine. */
   readonly copiedFiles: readonly string[];
   /** Each machine needs its own: the certificate for peers, and its key. */
@@ -21,7 +23,7 @@ export interface Recipe {
 
 export const exampleHosts = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 
-const copied = ['config-file', 'web-config-file', 'gossip-key-file', 'peer-tls-ca'];
+const copied = ['config-file', 'web-config-file', 'key-file', 'gossip-key-file', 'peer-tls-ca'];
 const own = ['peer-tls-cert', 'peer-tls-key'];
 const paths = new Set(['data-directory', ...copied, ...own]);
 const omitted = new Set(['memory', 'processors', 'lanes', 'web-external-url']);
@@ -39,9 +41,11 @@ export function recipeOf(
       .filter(({ name, isDefault }) => !isDefault || name === 'data-directory')
       .map(({ name, value }) => [name, paths.has(name) ? absolutePath(value, workingDirectory) : value]),
   );
-  const lacksKey = !members && !given.has('gossip-key-file');
-  const newKey = lacksKey ? given.get('web-config-file')?.replace(/[^/]*$/, 'gossip.key') : undefined;
-  if (newKey) given.set('gossip-key-file', newKey);
+  const lacksKey = !members && !given.has('key-file') && !given.has('gossip-key-file');
+  const neighbour =
+    given.get('web-config-file') ?? given.get('config-file') ?? absolutePath('timbala.key', workingDirectory);
+  const newKey = lacksKey ? neighbour.replace(/[^/]*$/, 'timbala.key') : undefined;
+  if (newKey) given.set('key-file', newKey);
   given.set('peers', (members ?? exampleHosts).join());
   const variables = new Set<Recipe['variables'][number]>();
   const ofNewNode = (name: string, value: string): string => {
@@ -55,7 +59,8 @@ export function recipeOf(
     omitted.has(name) ? [] : `--${name}=${ofNewNode(name, value)}`,
   );
   return {
-    keyCommand: newKey ? ['openssl rand -base64 32 >', shellWord(newKey)] : undefined,
+    keyCommand: newKey ? ['timbala key create', shellWord(newKey)] : undefined,
+    needsTokens: lacksKey && !given.has('allow-anonymous'),
     copiedFiles: copied.flatMap((name) => given.get(name) ?? []),
     ownFiles: own.flatMap((name) => given.get(name) ?? []),
     newNode: ['timbala', ...newOptions],
