@@ -15,8 +15,12 @@ COPY --from=build /source/build/ui ./build/ui
 COPY --from=build /source/dist ./dist
 COPY --from=build /source/scripts ./scripts
 COPY --from=build /source/node_modules ./node_modules
-RUN install --directory --owner=node --group=node /var/lib/timbala
+RUN chmod +x scripts/timbala.mjs && ln -s /opt/timbala/scripts/timbala.mjs /usr/local/bin/timbala
+# A new volume gets the owner of its folder. The second is for the key.
+RUN install --directory --owner=node --group=node /var/lib/timbala /etc/timbala
 ENV TIMBALA_DATA_DIRECTORY=/var/lib/timbala
+# Nobody reaches the loopback of a container. With this address, a node that has no key exits and names the choices.
+ENV TIMBALA_HTTP_BIND_ADDR=:9080
 VOLUME /var/lib/timbala
 # HTTP; gossip; samples and queries between nodes
 EXPOSE 9080 7946 7946/udp 7947

@@ -9,8 +9,10 @@ scrape_configs:
     static_configs:
       - targets: ['localhost:9090']
   - job_name: timbala
+    authorization: { credentials_file: /etc/tokens/prometheus }
     static_configs:
       - targets: ['timbala-1:9080', 'timbala-2:9080', 'timbala-3:9080']
 
 remote_write:
   - url: http://timbala:9080/api/v1/write
+    authorization: { credentials_file: /etc/tokens/prometheus }

@@ -55,7 +55,13 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
   'test/e2e/flood.ts': ['timbala config set limits limits.yml'],
   'test/e2e/import-bucket.long.test.ts': ['timbala import s3://'],
   'test/e2e/production.long.test.ts': [
-    'openssl rand -base64 32 > gossip.key',
+    'timbala key create timbala.key',
+    'openssl req -x509 -newkey rsa',
+    'timbala token create alice',
+    'timbala token create prometheus',
+    'timbala token create grafana',
+    'timbala token list',
+    'timbala token revoke',
     'install -d -m 750',
     'install -m 640',
     'export NODE_EXTRA_CA_CERTS',
@@ -67,6 +73,7 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
   'test/install/chart.ts': ['helm upgrade --install'],
   'test/install/deb.ts': [
     'dpkg --install',
+    'mkdir -p /etc/timbala',
     'useradd ',
     'install timbala ',
     'cp timbala.service ',
@@ -203,7 +210,14 @@ test('the job of README.md is scraped', { skip: withoutCurl }, async (t) => {
 
 test('the cluster of README.md forms, outlasts one node, and stops', { skip: withoutCurl }, async (t) => {
   const addresses = await freeAddresses(6);
-  const written = [':9081', ':9082', ':9083', '127.0.0.1:7910', '127.0.0.1:7920', '127.0.0.1:7930'];
+  const written = [
+    'localhost:9081',
+    'localhost:9082',
+    'localhost:9083',
+    '127.0.0.1:7910',
+    '127.0.0.1:7920',
+    '127.0.0.1:7930',
+  ];
   const replacements = Object.fromEntries(written.map((each, index) => [each, addresses[index] ?? '']));
   const terminal = new Terminal(repositoryRoot, {}, { '=/tmp/timbala-': `=${directory}/trial-`, ...replacements });
   t.after(() => terminal.close());
@@ -339,13 +353,18 @@ test('three nodes become a cluster with authentication, and report its status', 
     `tls_server_config:\n  cert_file: node.crt\n  key_file: node.key\n${passwords}`,
   );
 
+  await run('timbala key create timbala.key');
   const gossip = new Set<string>();
   while (gossip.size < 3) gossip.add(`${ownAddress}:${await freePort()}`);
   const urls = await Promise.all(
     [...gossip].map((address, index) =>
       shell.start(
         here.startMember,
-        { '/var/lib/timbala': join(directory, `member-${index}`), '10.0.0.1,10.0.0.2,10.0.0.3': [...gossip].join(',') },
+        {
+          '/var/lib/timbala': join(directory, `member-${index}`),
+          'timbala.key': join(directory, 'timbala.key'),
+          '10.0.0.1,10.0.0.2,10.0.0.3': [...gossip].join(','),
+        },
         {
           TIMBALA_GOSSIP_BIND_ADDR: address,
           ...(index === 0 ? { TIMBALA_WEB_CONFIG_FILE: join(directory, 'web.yml') } : {}),

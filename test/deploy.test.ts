@@ -20,27 +20,74 @@ test('every option in deploy/ is understood', () => {
   const nodeFiles = text.filter((each) => each.includes('--peers=') || each.includes('ExecStart='));
   assert.equal(nodeFiles.length, 3, 'Kubernetes, Compose and systemd');
   for (const each of nodeFiles) {
-    const given = [...each.matchAll(/(?<=[\s'"])--[a-z-]+=[^\s'"]+/g)].map(([option]) =>
+    // In Compose, the other flags are those of a command.
+    const given = [...each.replace(/timbala token .*/, '').matchAll(/(?<=[\s'"])--[a-z-]+=[^\s'"]+/g)].map(([option]) =>
       option.replace('$(POD_NAME)', 'timbala-0'),
     );
     assert.ok(given.length > 0);
-    const command = parseArguments(given, {});
+    const command = parseArguments(given, each.includes('TIMBALA_KEY_FILE') ? { TIMBALA_KEY_FILE: 'key' } : {});
     assert.ok(command.kind === 'serve');
     parseConfig(command.given, 'timbala-0');
   }
 });
 
-test('in Compose one service builds the image, and the other nodes wait for it', () => {
-  type Service = { image: string; build?: object; pull_policy?: string; depends_on?: string[] };
+test('in Compose one service builds the image and writes the key, and the nodes wait for it', () => {
+  type Service = { image: string; build?: object; pull_policy?: string; depends_on?: object; hostname?: string };
   const text = readFileSync(join(folder, 'compose.yaml'), 'utf8');
   const { services } = parse(text, { merge: true }) as { services: Record<string, Service> };
-  const nodes = Object.entries(services).filter(([, { image }]) => image === 'timbala');
-  const builders = nodes.flatMap(([name, { build }]) => (build ? name : []));
-  assert.deepEqual([nodes.length, builders.length], [3, 1]);
-  for (const [, service] of nodes) {
-    assert.equal(service.pull_policy, 'never');
-    if (!service.build) assert.deepEqual(service.depends_on, builders);
+  const own = Object.entries(services).filter(([, { image }]) => image === 'timbala');
+  assert.deepEqual(
+    own.flatMap(([name, { build }]) => (build ? name : [])),
+    ['key'],
+  );
+  for (const [, service] of own) assert.equal(service.pull_policy, 'never');
+  const waits = own.flatMap(([, service]) => (service.hostname ? service.depends_on : []));
+  assert.deepEqual(waits, Array(3).fill({ key: { condition: 'service_completed_successfully' } }));
+});
+
+const hash = '$2y$10$X0h1gDsPszWURQaxFh.zoubFi6DXncSjhoQNJgRrnGs7EsimhC7zG';
+
+/** The variables of /etc/default/timbala, the web configuration file, and what the abort of the upgrade says. */
+const upgrades: readonly (readonly [string, string, RegExp?])[] = [
+  ['', '', /ANONYMOUS=admin\n/],
+  ['#ALLOW_ANONYMOUS=admin', 'tls_server_config: {}', /ANONYMOUS=admin\n/],
+  ['ALLOW_ANONYMOUS="read,write"', ''],
+  ['HTTP_BIND_ADDR=127.0.0.1:9080', ''],
+  ['PEERS=a,b,c ALLOW_ANONYMOUS=admin', '', /ANONYMOUS=peers,admin\n/],
+  ['PEERS=a,b,c ALLOW_ANONYMOUS=peers,admin', ''],
+  [
+    'PEERS=a,b,c GOSSIP_KEY_FILE=k',
+    `basic_auth_users: {a: ${hash}}\ntimbala: {roles: {a: [admin]}}`,
+    /ANONYMOUS=peers\n/,
+  ],
+  [
+    'PEERS=a,b,c GOSSIP_KEY_FILE=k PEER_TLS_CERT=c',
+    `basic_auth_users: {a: ${hash}}\ntimbala:\n roles:\n  a:\n  - admin`,
+  ],
+  ['ALLOW_ANONYMOUS=none', `basic_auth_users: {admin: ${hash}}`, /no longer admins/],
+  ['ALLOW_ANONYMOUS=none', `basic_auth_users: {a: ${hash}}\ntimbala: {roles: {a: [read]}}`],
+];
+
+test('the package aborts an upgrade after which the node would not start', (context) => {
+  const directory = temporaryDirectory('preinst');
+  context.after(() => removeDirectory(directory));
+  const write = (name: string, text = ''): void => writeFileSync(join(directory, name), text);
+  const script = readFileSync(join(folder, 'debian', 'preinst'), 'utf8')
+    .replace('/var/lib/timbala', '.')
+    .replace('/etc/default/timbala', 'default');
+  const upgrade = () =>
+    spawnSync('sh', ['-c', script, 'preinst', 'upgrade', '0.8.0'], { cwd: directory, encoding: 'utf8' });
+  write('MANIFEST');
+  for (const [variables, web, abort] of upgrades) {
+    write('web.yml', web);
+    write('default', `${variables} WEB_CONFIG_FILE=web.yml`.replaceAll(/(#?)(\w+=\S+) ?/g, '$1TIMBALA_$2\n'));
+    const { status, stderr } = upgrade();
+    assert.equal(status, abort ? 1 : 0, `${variables}: ${stderr}`);
+    assert.match(stderr, abort ?? /^$/);
   }
+  write('default');
+  write('access');
+  assert.equal(upgrade().status, 0);
 });
 
 test('a pod asks the cluster before it stops, and has the time to wait for it', () => {

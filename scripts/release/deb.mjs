@@ -33,7 +33,8 @@ export function makeDeb(contents, architecture, { version, scratch, output, isTr
   const fields = `Version: ${debianVersion}\nArchitecture: ${architecture}\nInstalled-Size: ${sizeKiB}\n`;
   put('DEBIAN/control', source('deploy/debian/control') + fields);
   put('DEBIAN/conffiles', '/etc/default/timbala\n');
-  for (const name of ['postinst', 'prerm', 'postrm']) put(`DEBIAN/${name}`, source(`deploy/debian/${name}`), 0o755);
+  for (const name of ['preinst', 'postinst', 'prerm', 'postrm'])
+    put(`DEBIAN/${name}`, source(`deploy/debian/${name}`), 0o755);
   const file = join(output, `timbala_${debianVersion}_${architecture}.deb`);
   run('dpkg-deb', ['--root-owner-group', isTrial ? '-Znone' : '-Zxz', '--build', tree, file]);
 }

@@ -88,7 +88,7 @@ test('a cluster is restored at new addresses, although one copy is missing', asy
       await shell.run(command('cp -a /mnt/backup/node-2/'), { '/mnt/backup/node-2': backupOf(index), ...directory });
     return shell.start(
       command('timbala --data-directory=/var/lib/timbala --peers=10.1.0.1'),
-      { ...directory, '10.1.0.1,10.1.0.2,10.1.0.3': addresses.join() },
+      { ...directory, '10.1.0.1,10.1.0.2,10.1.0.3': addresses.join(), '--key-file=timbala.key': '' },
       { TIMBALA_GOSSIP_BIND_ADDR: address, TIMBALA_RETENTION: '30d' },
     );
   };

@@ -7,7 +7,6 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hashSync } from 'bcryptjs';
 import { minuteMs } from '../../src/base/index.ts';
 import { command, pages, Shell } from '../support/documented-commands.ts';
 import { freeAddress } from '../support/ports.ts';
@@ -36,12 +35,9 @@ test('the way from nothing ends in a secured cluster with a backup', { skip: wit
   const s3 = await startS3Server();
   t.after(() => s3.stop());
   const write = (name: string, text: string): void => writeFileSync(join(shell.directory, name), text);
-  await shell.run(command('openssl rand -base64 32 > gossip.key'));
-  await shell.run(command('openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 3650'));
-  write(
-    'web.yml',
-    webText.replaceAll('HASH', () => hashSync('PASSWORD', 4)),
-  );
+  await shell.run(command('timbala key create timbala.key'));
+  await shell.run(command('openssl req -x509 -newkey rsa'), { '10.0.0.1': '127.0.0.1' });
+  write('web.yml', webText);
   const exporter = createServer((_, response) =>
     response.setHeader('Content-Type', 'text/plain').end('node_load1 1\n'),
   );
@@ -57,9 +53,6 @@ test('the way from nothing ends in a secured cluster with a backup', { skip: wit
   const started: Promise<string>[] = [];
   for (const [index, address] of peers.entries()) {
     const etc = join(shell.directory, `etc-${index}`);
-    await shell.run(command('openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 365 '), {
-      '10.0.0.1': '127.0.0.1',
-    });
     for (const beginning of ['install -d -m 750', 'install -m 640'])
       await shell.run(command(beginning), { '-g timbala': '', '/etc/timbala': etc });
     const lines = variablesText
@@ -82,19 +75,22 @@ test('the way from nothing ends in a secured cluster with a backup', { skip: wit
     () => run(command('timbala backup verify --from=s3:'), { 'https://s3.example': s3.endpoint }),
     /^(?!AssertionError)/,
   );
+  assert.match(await run(command('timbala token create alice')), /^timbala_\w+\n$/);
+  for (const name of ['timbala token create prometheus', 'timbala token create grafana']) await run(command(name));
   const curl = (user: string, path: string): Promise<string> =>
-    shell.run(`curl -s --cacert ca.crt -u ${user} 'https://${node}/api/v1/${path}'`);
+    shell.run(`curl -s --cacert https.crt -u "${user}:$(cat ${user}.token)" 'https://${node}/api/v1/${path}'`);
   assert.doesNotMatch(
-    await curl('grafana:PASSWORD', 'status/node'),
+    await curl('grafana', 'status/node'),
     /"level":"error"|open to|without (?:a )?(?:authentication|protection)/i,
   );
-  await eventually(() => curl('grafana:PASSWORD', 'query?query=node_load1'), /"job":"node"/);
-  assert.match(await curl('grafana:wrong', 'query?query=up'), /LOG_IN_REFUSED/);
-  assert.match(await curl('prometheus:PASSWORD', 'query?query=up'), /ROLE_MISSING/);
+  await eventually(() => curl('grafana', 'query?query=node_load1'), /"job":"node"/);
+  write('wrong.token', 'wrong');
+  assert.match(await curl('wrong', 'query?query=up'), /LOG_IN_REFUSED/);
+  assert.match(await curl('prometheus', 'query?query=up'), /ROLE_MISSING/);
+  assert.match(await run(command('timbala token list')), /alice +admin\ngrafana +read\nprometheus +write\n/);
 
   if (!prometheus) return t.diagnostic('SKIPPED, NOT PROVED: no Prometheus has sent samples');
   const address = await freeAddress();
-  write('timbala-password', 'PASSWORD');
   const scrape = `scrape_configs: [{job_name: sender, scrape_interval: 1s, static_configs: [{targets: ['${address}']}]}]\n`;
   write(
     'prometheus.yml',
@@ -110,5 +106,7 @@ test('the way from nothing ends in a secured cluster with a backup', { skip: wit
     readyPath: '/-/ready',
     logFile: join(shell.directory, 'prometheus.log'),
   });
-  await eventually(() => curl('grafana:PASSWORD', 'query?query=up'), /"job":"sender"/).finally(() => sender.kill());
+  await eventually(() => curl('grafana', 'query?query=up'), /"job":"sender"/).finally(() => sender.kill());
+  await run(command('timbala token revoke'));
+  assert.match(await curl('prometheus', 'query?query=up'), /LOG_IN_REFUSED/);
 });

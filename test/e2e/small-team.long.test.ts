@@ -13,7 +13,7 @@ import { findPrometheus, findProgram, repositoryRoot, startPrometheus } from '..
 import { replaced, Terminal } from '../support/terminal.ts';
 
 const page = pages.find(({ file }) => file === walkedPage)?.text ?? '';
-const missing = ['curl', 'openssl', 'htpasswd', 'prometheus-node-exporter', 'prometheus-alertmanager'].filter(
+const missing = ['curl', 'prometheus-node-exporter', 'prometheus-alertmanager'].filter(
   (program) => !findProgram(program),
 );
 const skip = missing.length > 0 && `SKIPPED, NOT PROVED: ${missing.join(', ')} must be on the PATH`;
@@ -43,7 +43,11 @@ async function newMachine(index: number) {
     // A machine has the usual port for itself.
     '--peers=': `--gossip-bind-addr=${gossip[index]} --peers=`,
   };
-  const terminal = new Terminal(repositoryRoot, { HOME: home, TIMBALA_HTTP_BIND_ADDR: address }, addresses);
+  const terminal = new Terminal(
+    repositoryRoot,
+    { HOME: home, TIMBALA_HTTP_BIND_ADDR: address, TIMBALA_HTTP_ADDR: address },
+    addresses,
+  );
   return { terminal, address, addresses, folder: join(home, 'timbala-team') };
 }
 const machines = await Promise.all([newMachine(0), newMachine(1), newMachine(2)]);
@@ -52,7 +56,7 @@ const { terminal } = first;
 
 /** What the page does not ask for, but promises. */
 const ask = (path: string, user = 'alice', address = first.address): string =>
-  `curl -s -u "${user}:$(cat ${user}.password)" 'http://${address}/api/v1/${path}'`;
+  `curl -s -u ":$(cat ${user}.token)" 'http://${address}/api/v1/${path}'`;
 const query = (text: string, user?: string, address?: string): string =>
   ask(`query?query=${encodeURIComponent(text)}`, user, address);
 const dataOf = async (line: string) => JSON.parse(await terminal.paste(line)).data;
@@ -91,15 +95,21 @@ suite('one node for a small team', { skip }, () => {
   test('the files are written and checked, and the node starts', async () => {
     firstStep = next('alias timbala') + next('mkdir');
     assert.match(await terminal.paste(firstStep), /^timbala \d/m);
-    assert.equal((await terminal.paste(next('> web.yml'))).match(/: \$2y\$10\$\S{53}$/gm)?.length, 3);
+    await terminal.paste(next('key create'));
     const checked = await terminal.paste(next('> timbala.yml'));
     for (const count of [/\b1 job\b/, /\b3 rules\b/]) assert.match(checked, count);
     startNode = next('/-/ready');
     assert.match(await terminal.paste(startNode), /ready/i);
-    assert.match(await terminal.paste(next('export TIMBALA_HTTP_ADDR')), /^\w{24}\n$/);
+    const [token = ''] = /^timbala_\w+$/m.exec(await terminal.paste(next('token create'))) ?? [];
+    writeFileSync(join(first.folder, 'alice.token'), token);
+    const body = new URLSearchParams({ password: token });
+    assert.equal(
+      (await fetch(`http://${first.address}/login`, { method: 'POST', body, redirect: 'manual' })).status,
+      303,
+    );
   });
 
-  test('each user may do what the role says, and nobody else gets in', async () => {
+  test('each token may do what the role says, and nobody else gets in', async () => {
     assert.equal((await fetch(`http://${first.address}/api/v1/query?query=up`)).status, 401);
     assert.match(await terminal.paste(query('up', 'grafana')), /"status":"success"/);
     assert.match(await terminal.paste(query('up', 'sender')), /ROLE_MISSING/);
@@ -114,7 +124,7 @@ suite('one node for a small team', { skip }, () => {
   test('it receives from Prometheus', { skip: !prometheus && 'SKIPPED, NOT PROVED: no prometheus' }, async (t) => {
     const folder = join(directory, 'prometheus');
     mkdirSync(folder);
-    copyFileSync(join(first.folder, 'sender.password'), join(folder, 'sender.password'));
+    copyFileSync(join(first.folder, 'sender.token'), join(folder, 'sender.token'));
     const job = `scrape_configs: [{job_name: sent, scrape_interval: 1s, static_configs: [{targets: ['${exporter}']}]}]\n`;
     const config = job + replaced(blocksOf(page, 'yaml').join(''), first.addresses);
     const sender = await startPrometheus({ binary: prometheus?.path ?? '', directory: folder, config });
@@ -171,11 +181,10 @@ suite('one node for a small team', { skip }, () => {
   });
 
   test('the node grows into a cluster, which outlasts the loss of its disk and continues its backups', async () => {
-    await terminal.paste(command('openssl rand -base64 32 > gossip.key'));
     const startMember = command('timbala --peers=');
     for (const { terminal: other, folder } of others) {
       await other.paste(firstStep);
-      for (const name of ['timbala.yml', 'rules.yml', 'web.yml', 'gossip.key'])
+      for (const name of ['timbala.yml', 'rules.yml', 'timbala.key'])
         copyFileSync(join(first.folder, name), join(folder, name));
       symlinkSync(join(first.folder, 'backups'), join(folder, 'backups'));
       await other.paste(startMember);

@@ -10,7 +10,15 @@ import { newFolder, repository, run, shellEnvironment, startWriteQueryStop, with
 test('the image of deploy/Dockerfile', { skip: withoutMounts }, async () => {
   const folder = newFolder('image');
   const image = new Image(folder, repository, shellEnvironment());
-  await startWriteQueryStop(folder, image.build(join(repositoryRoot, 'deploy', 'Dockerfile')));
+  const container = image.build(join(repositoryRoot, 'deploy', 'Dockerfile'));
+  const [command = '', ...words] = container;
+  const keyless = spawnSync(command, words, { env: shellEnvironment(), encoding: 'utf8' });
+  assert.equal(keyless.status, 2);
+  assert.match(keyless.stderr, /timbala key create/);
+  // Like `docker exec`, in place of the two words of the entry point.
+  const onPath = [...words.slice(0, -2), 'timbala', 'key', 'create', '/var/lib/timbala/key'];
+  assert.match(spawnSync(command, onPath, { env: shellEnvironment(), encoding: 'utf8' }).stdout, /Wrote a new key/);
+  await startWriteQueryStop(folder, [...container, '--key-file=/var/lib/timbala/key', '--allow-anonymous=read,write']);
 });
 
 test('Kubernetes and Compose know every field of their files', (context) => {

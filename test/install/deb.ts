@@ -81,7 +81,7 @@ test('the .deb is installed on a data disk, upgraded and removed, and the data s
   assert.deepEqual(await written(machine), ['first']);
 
   const before = processOf(machine);
-  machine.shell('systemctl reload timbala; echo TIMBALA_HTTP_BIND_ADDR=\\":9080\\" >> /etc/default/timbala');
+  machine.shell('systemctl reload timbala; echo TIMBALA_HTTP_BIND_ADDR=\\"127.0.0.1:9080\\" >> /etc/default/timbala');
   assert.deepEqual([await written(machine), processOf(machine)], [['first'], before]);
   assert.match(machine.shell('dpkg --install /new.deb'), /may stop/);
   assert.notEqual(processOf(machine), before);
@@ -107,6 +107,19 @@ test('the .deb is installed on a data disk, upgraded and removed, and the data s
   machine.shell('test ! -e /etc/default/timbala; test ! -e /var/cache/timbala');
   machine.shell('dpkg --install /new.deb; systemctl start timbala');
   assert.deepEqual(await written(machine), ['first']);
+
+  // The directory is now like one of a release whose HTTP was open.
+  machine.shell('rm /var/lib/timbala/access');
+  assert.match(machine.shell('! dpkg --install /new.deb'), /NOT upgraded[^]*TIMBALA_ALLOW_ANONYMOUS=admin/);
+  machine.shell(command('mkdir -p /etc/timbala'));
+  machine.shell(
+    'cat >> /etc/default/timbala',
+    'TIMBALA_KEY_FILE=/etc/timbala/timbala.key\nTIMBALA_ALLOW_ANONYMOUS=none\n',
+  );
+  machine.shell('dpkg --install /new.deb');
+  await ready(machine);
+  assert.match(machine.shell('curl --silent localhost:9080/api/v1/labels'), /LOG_IN_NEEDED/);
+  assert.match(machine.shell('timbala export installed --key-file=/etc/timbala/timbala.key'), /"first"/);
 });
 
 test('an upgrade leaves a node running that its cluster needs', { skip }, async (context) => {
