@@ -31,6 +31,7 @@ suite('a member that is restarted with other keys', { skip }, () => {
     `--peer-tls-ca=${at(`${authority}.crt`)}`,
   ];
   const key = (name = 'ours'): string => `--gossip-key-file=${at(`${name}.keys`)}`;
+  const environment = { TIMBALA_ALLOW_ANONYMOUS: 'admin' };
   let cluster: LocalCluster;
   let healthy: LocalNode;
   let node: LocalNode;
@@ -39,7 +40,14 @@ suite('a member that is restarted with other keys', { skip }, () => {
     await node.stop();
     const gossipPort = Number(node.gossipAddress.split(':')[1]);
     const peers = cluster.nodes.map(({ gossipAddress }) => gossipAddress);
-    node = await LocalNode.prepare({ label: node.label, directory: node.directory, gossipPort, peers, extraArguments });
+    node = await LocalNode.prepare({
+      label: node.label,
+      directory: node.directory,
+      gossipPort,
+      peers,
+      extraArguments,
+      environment,
+    });
     await node.spawn();
   }
 
@@ -49,7 +57,12 @@ suite('a member that is restarted with other keys', { skip }, () => {
     certificates.make('nameless', 'ca', 'DNS:timbala', ...signsNobody);
     certificates.make('foreign', 'other-ca', 'IP:127.0.0.1', ...signsNobody);
     for (const name of ['ours', 'other']) writeFileSync(at(`${name}.keys`), Buffer.alloc(32, name).toString('base64'));
-    cluster = await LocalCluster.start({ directory, nodesCount: 3, extraArguments: [key(), ...tls('right')] });
+    cluster = await LocalCluster.start({
+      directory,
+      nodesCount: 3,
+      extraArguments: [key(), ...tls('right')],
+      environment,
+    });
     [healthy, , node] = cluster.nodes as [LocalNode, LocalNode, LocalNode];
   });
 

@@ -99,6 +99,9 @@ async function keepOut(cluster: LocalCluster, label: string, extraArguments: rea
   }
 }
 
+// Every node of this file inherits it, so that the test needs no token.
+process.env['TIMBALA_ALLOW_ANONYMOUS'] = 'admin';
+
 const skip = hasOpenssl ? false : 'SKIPPED: no openssl program, so that no certificates can be made';
 
 test('nodes with keys and certificates are a cluster, which others stay out of', { skip }, async () => {

@@ -98,7 +98,8 @@ test('a page of another origin changes nothing through a real browser', async (t
   }
   const directory = temporaryDirectory('web-page');
   t.after(() => removeDirectory(directory));
-  const node = await startTimbala({ directory: join(directory, 'node') });
+  // Even a page that may read.
+  const node = await startTimbala({ directory: join(directory, 'node'), extraArguments: ['--http-cors-origin=.*'] });
   t.after(() => node.stop());
   const nowMs = Date.now();
   assert.equal((await postWrite(node.url, writeBody([oneSample({ __name__: 'kept' }, nowMs, 42)]))).status, 204);
@@ -135,7 +136,8 @@ test('a page of another origin changes nothing through a real browser', async (t
     await until(async () => (await answeredCount()) > read.length, `${path} is also loaded in advance`);
   }
   assert.equal(read.length, 3);
-  for (const answer of read) assert.match(answer, /"42"/, 'the page reaches the node, and may read');
+  for (const [index, answer] of read.entries())
+    assert.match(answer, index === 0 ? /"42"/ : /HOST_REFUSED/, 'the page may read only under a name of the node');
   for (const { path } of changing) {
     const codes = (await answersTo(path)).map(({ code }) => code);
     // The one write that the test itself has sent.

@@ -272,7 +272,10 @@ test('whichever worker can’t open its files, the log has the reason and its co
       .map((line) => JSON.parse(line) as { event: string; error?: { code?: string } });
     assert.deepEqual(
       lines.map(({ event, error }) => [event, error?.code]),
-      [['node-not-started', code]],
+      [
+        ['http-access', undefined],
+        ['node-not-started', code],
+      ],
     );
     assert.match(stderr, new RegExp(`^${code}: [^\n]+\n$`));
     assert.equal(status, 1);
