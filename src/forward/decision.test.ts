@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { minuteMs } from '../base/index.ts';
 import { type Blame, blameOf, blamesAge, decide, type RequestAction, type RequestFacts } from './decision.ts';
 
-const responseOf = (status: number, text = '', hasRetryAfter = false) => ({ status, text, hasRetryAfter });
+const responseOf = (status: number, text = '') => ({ status, text });
 
 const first: RequestFacts = {
   retriesOn429: true,
@@ -16,19 +16,17 @@ const first: RequestFacts = {
   stalledMs: 0,
   triesCount: 1,
   proofsCount: 0,
-  provenMs: -Infinity,
   areOthersAccepted: undefined,
   isNewestJustAccepted: false,
 };
 const oneTarget = { targetsCount: 1 };
 const oneSample = { targetsCount: 1, pointsCount: 1 };
-const probed = { triesCount: 3, proofsCount: 1, provenMs: 0, areOthersAccepted: true };
+const probed = { triesCount: 3, proofsCount: 1, areOthersAccepted: true };
 const proven = { ...probed, triesCount: 5, proofsCount: 3 };
 const lasting = { triesCount: 3, failingMs: minuteMs, stalledMs: minuteMs };
-const provenForLong = { ...proven, provenMs: 3 * minuteMs };
 
 test('what a response blames', () => {
-  const table: readonly (readonly [Blame, number, string?, boolean?])[] = [
+  const table: readonly (readonly [Blame, number, string?])[] = [
     ['nothing', 200],
     ['nothing', 202, 'replicas did not match'],
     ['setup', 308],
@@ -37,7 +35,7 @@ test('what a response blames', () => {
     ['setup', 431],
     ['rate', 429, 'ingestion rate limit exceeded (err-mimir-tenant-max-ingestion-rate)'],
     ['rate', 429, '429 Too Many Requests'],
-    ['rate', 429, '', true],
+    ['rate', 429],
     ['size', 413],
     ['size', 400, 'err-mimir-distributor-max-write-message-size'],
     ['size', 400, 'cannot decompress snappy-encoded request with length 9: too big data size 99 exceeding 64 bytes'],
@@ -47,7 +45,7 @@ test('what a response blames', () => {
     ['samples', 400, 'per-user series limit of 5000 exceeded'],
     ['samples', 400, 'a label is not valid (err-mimir-label-invalid)'],
     ['samples', 409, 'store locally for endpoint a:10901: conflict'],
-    ['samples', 429, 'err-mimir-max-active-series', true],
+    ['samples', 429, 'err-mimir-max-active-series'],
     ['request', 400],
     ['request', 400, 'unsupported path requested: "/out-of-order/write"'],
     ['request', 400, 'Client sent an HTTP request to an HTTPS server.'],
@@ -58,10 +56,10 @@ test('what a response blames', () => {
     ['outage', 502],
     ['outage', 503, 'out of order sample'],
     ['outage', 504],
-    ['receiver', 501],
-    ['receiver', 403],
-    ['receiver', 429, 'tenant is above active series limit'],
-    ['receiver', 500, 'out of order sample'],
+    ['outage', 529],
+    ['request', 403, 'invalid label'],
+    ['rate', 429, 'tenant is above active series limit'],
+    ['outage', 500, 'out of order sample'],
   ];
   for (const [blame, ...response] of table) assert.equal(blameOf(responseOf(...response)), blame, `${response}`);
 });
@@ -90,7 +88,6 @@ test('words in quoted labels classify no response', () => {
     ['request', 400, 'no route', 'out-of-order'],
     ['request', 409, 'busy', 'merge: conflict'],
     ['rate', 429, 'rate limit', 'err-mimir-max-series'],
-    ['receiver', 429, 'over the quota', 'rate-limiter'],
   ];
   for (const [blame, status, own, quoted] of table) {
     for (const quote of quotings) {
@@ -111,9 +108,9 @@ test('words in quoted labels classify no response', () => {
 test('what follows a response', () => {
   const table: readonly (readonly [RequestAction, number, string, Partial<RequestFacts>])[] = [
     ['done', 204, '', {}],
-    ['wait', 404, '', { ...provenForLong, ...oneSample }],
+    ['wait', 404, '', { ...proven, ...oneSample }],
 
-    ['wait', 429, 'rate limit', { ...provenForLong, ...oneSample, record: 'refused' }],
+    ['wait', 429, 'rate limit', { ...proven, ...oneSample, record: 'refused' }],
     ['wait', 429, 'rate limit', { ...lasting, failingMs: 0 }],
     ['wait', 429, 'rate limit', { ...lasting, stalledMs: 0 }],
     ['probe', 429, 'rate limit', lasting],
@@ -139,7 +136,7 @@ test('what follows a response', () => {
     ['halve', 400, '', { ...proven, maySearch: false }],
     ['halve', 400, '', { ...probed, record: 'refused' }],
     ['drop', 400, '', { ...proven, ...oneTarget, mayHalve: false }],
-    ['drop', 400, '', { ...proven, ...oneSample }],
+    ['drop', 403, '', { ...proven, ...oneSample }],
     ['drop', 400, '', { ...probed, ...oneSample, record: 'refused' }],
     ['confirm', 400, '', { ...proven, ...oneSample, record: 'refused', isNewestJustAccepted: true }],
 
@@ -147,24 +144,12 @@ test('what follows a response', () => {
     ['probe', 503, '', lasting],
     ['wait', 503, '', { ...lasting, areOthersAccepted: false }],
     ['halve', 504, '', { ...lasting, ...probed }],
-    ['wait', 502, '', { ...lasting, ...provenForLong, ...oneSample }],
+    ['wait', 502, '', { ...lasting, ...proven, ...oneSample }],
 
     ['halve', 413, '', { maySearch: false }],
     ['wait', 413, '', oneSample],
     ['drop', 413, '', { ...proven, ...oneSample }],
     ['probe', 413, '', { record: 'refused', maySearch: false }],
-
-    ['wait', 500, '', { triesCount: 3 }],
-    ['probe', 500, '', { triesCount: 3, failingMs: minuteMs }],
-    ['search', 500, '', probed],
-    ['halve', 500, '', { ...provenForLong, ...oneTarget }],
-    ['wait', 500, '', { ...proven, ...oneSample }],
-    ['wait', 500, '', { ...proven, maySearch: false }],
-    ['drop', 500, '', { ...provenForLong, ...oneSample }],
-    ['drop', 403, '', { ...provenForLong, maySearch: false }],
-    ['drop', 500, '', { ...proven, ...oneTarget, record: 'suspected' }],
-    ['probe', 500, '', { record: 'refused' }],
-    ['drop', 500, '', { ...probed, record: 'refused' }],
   ];
   for (const [action, status, text, facts] of table)
     assert.equal(
@@ -174,14 +159,14 @@ test('what follows a response', () => {
     );
 });
 
-test('nothing drops samples after a missing response, 502, 503, 504 or a 429 for the rate', () => {
+test('nothing drops samples after a missing response, a 5xx or a 429', () => {
   for (const response of [
-    ...[0, 502, 503, 504].map((status) => responseOf(status, 'too old')),
-    responseOf(429, '', true),
+    ...[0, 500, 501, 502, 503, 504, 507, 529].map((status) => responseOf(status, 'too old')),
+    responseOf(429),
   ])
     for (const record of ['none', 'suspected', 'refused'] as const)
       for (const size of [{}, oneTarget, oneSample]) {
-        const facts = { ...first, ...lasting, ...provenForLong, ...size, maySearch: false, mayHalve: false, record };
+        const facts = { ...first, ...lasting, ...proven, ...size, maySearch: false, mayHalve: false, record };
         assert.notEqual(decide(response, facts), 'drop', `${response.status} ${record}`);
       }
 });
@@ -190,7 +175,7 @@ test('no status drops samples by itself, however long it lasts', () => {
   for (let status = 0; status < 600; status++) {
     for (const record of ['none', 'suspected', 'refused'] as const) {
       for (const areOthersAccepted of [undefined, false]) {
-        const facts = { ...first, ...provenForLong, ...oneSample, maySearch: false, record, areOthersAccepted };
+        const facts = { ...first, ...proven, ...oneSample, maySearch: false, record, areOthersAccepted };
         assert.notEqual(decide(responseOf(status), facts), 'drop', `${status} ${record}`);
       }
     }

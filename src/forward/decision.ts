@@ -1,14 +1,15 @@
 // What an entry does after a response (docs/operating/forwarding.md has the table). Where these rules conflict, the earlier one wins:
 //
 //   1. A response that does not depend on the samples loses none. In doubt, they are kept.
-//   2. A 429 for the rate is retried, unless the entry says `retry_on_http_429: false`.
-//   3. A missing response, 502, 503 and 504 say that a server is down, which may be one shard of many. They never drop samples, even if
-//      others are accepted meanwhile. Any other refusal of some samples ends with their drop, so that it does not stop the entry for good.
+//   2. A missing response, a 5xx and a 429 are retried for as long as it takes, as the specification of remote write says. They may come
+//      from one shard of many, so it means nothing if other samples are accepted. Only `retry_on_http_429: false` and Mimir's limit of
+//      series let a 429 drop samples.
+//   3. Any other refusal of some samples ends with their drop, so that it does not stop the entry for good.
 //   4. Refusals add few requests. What those can't clear is dropped.
 //
 // A status alone rarely tells whether the samples are at fault: VictoriaMetrics answers 400 to a wrong path, and a firewall 403 to a label
 // value. So either the text names a fault of samples, or *probes* show that the receiver accepts others while it refuses these.
-import { minuteMs, secondMs } from '../base/index.ts';
+import { secondMs } from '../base/index.ts';
 import { ownWordsOf } from './own-words.ts';
 
 /** Behind a load balancer, a few tries in a row reach different servers. They cost less than a probe, which may arrive twice. */
@@ -16,14 +17,11 @@ const triesBeforeProbe = 3;
 /** Most failures of a receiver are over by then. */
 export const hiccupMsMax = 10 * secondMs;
 const proofsMin = 3;
-/** Some receivers respond with 500 while a part of them is down, as during a rolling restart. */
-export const partialOutageMsMax = 3 * minuteMs;
 
 export interface WriteResponse {
   /** 0 if there is no response. */
   readonly status: number;
   readonly text: string;
-  readonly hasRetryAfter: boolean;
 }
 
 /** What is known about a request that has got a response. */
@@ -43,9 +41,8 @@ export interface RequestFacts {
   readonly stalledMs: number;
   /** The failures in a row, since the last probe that failed too. */
   readonly triesCount: number;
-  /** How many of them were followed by other samples that the receiver accepted, and how long ago the first was. */
+  /** How many of them were followed by other samples that the receiver accepted. */
   readonly proofsCount: number;
-  readonly provenMs: number;
   /** Whether other samples were accepted after this response. Undefined until that has been tried. */
   readonly areOthersAccepted: boolean | undefined;
   /** Whether the receiver has accepted a newest sample as a probe, and the request has not been retried since. */
@@ -58,12 +55,11 @@ export interface RequestFacts {
  */
 export type RequestAction = 'done' | 'probe' | 'wait' | 'confirm' | 'halve' | 'search' | 'drop';
 
-/** What a response blames. `request` and `receiver` are guesses: both may turn out to mean the samples. */
-export type Blame = 'nothing' | 'setup' | 'outage' | 'rate' | 'size' | 'samples' | 'request' | 'receiver';
+/** What a response blames. `request` is a guess, which may turn out to mean the samples. */
+export type Blame = 'nothing' | 'setup' | 'outage' | 'rate' | 'size' | 'samples' | 'request';
 
 /** These are about the URL, the headers, the account or the connection. */
 const setupStatuses = new Set([401, 402, 404, 405, 406, 407, 408, 410, 411, 414, 415, 417, 421, 425, 426, 428, 431]);
-const outageStatuses = new Set([0, 502, 503, 504]);
 
 const anyOf = (...patterns: RegExp[]): RegExp => new RegExp(patterns.map(({ source }) => source).join('|'), 'i');
 
@@ -80,23 +76,19 @@ const faultOfSamples = anyOf(
 const otherProtocol = /\b(?:pars|decod|unmarshal)/i;
 /** Mimir has stored the known series. Thanos words its limit otherwise, and stores nothing. */
 const newSeriesLeftOut = /err-mimir-max-(?:active-)?series/;
-const rate = /\brate\b|rate.?limit|too many requests|slow down|throttl/i;
 /** As Mimir and VictoriaMetrics word it. */
 const tooLarge =
   /err-mimir-distributor-max-write-(?:message|request-data-item)-size|too big (?:data size|(?:un)?packed request)/;
 
 export const blamesAge = (text: string): boolean => anyOf(age).test(ownWordsOf(text));
 
-export function blameOf({ status, text, hasRetryAfter }: WriteResponse): Blame {
+export function blameOf({ status, text }: WriteResponse): Blame {
   if (status >= 200 && status < 300) return 'nothing';
-  if (outageStatuses.has(status)) return 'outage';
-  if (status === 403 || status >= 500) return 'receiver';
+  if (status === 0 || status >= 500) return 'outage';
   if (status < 400 || setupStatuses.has(status)) return 'setup';
   const words = ownWordsOf(text);
-  if (status === 429) {
-    if (newSeriesLeftOut.test(words)) return 'samples';
-    return hasRetryAfter || rate.test(words) ? 'rate' : 'receiver';
-  }
+  if (status === 429) return newSeriesLeftOut.test(words) ? 'samples' : 'rate';
+  if (status === 403) return 'request';
   if (status === 413 || tooLarge.test(words)) return 'size';
   // Thanos sums up several faults of samples in this one word.
   if (status === 409 && /: conflict\b/.test(words)) return 'samples';
@@ -117,20 +109,12 @@ export function decide(response: WriteResponse, facts: RequestFacts): RequestAct
   // A sample that is too large returns with each scrape, so only the first search for it is free.
   if (blame === 'size' && isDivisible && (record === 'none' || maySearch)) return 'halve';
 
-  const mayBeOutage = blame === 'receiver' && record === 'none';
-  if (areOthersAccepted === undefined) {
-    const isEarly = facts.triesCount < triesBeforeProbe || (mayBeOutage && facts.failingMs < hiccupMsMax);
-    return isEarly && record !== 'refused' ? 'wait' : 'probe';
-  }
+  if (areOthersAccepted === undefined)
+    return facts.triesCount < triesBeforeProbe && record !== 'refused' ? 'wait' : 'probe';
   if (!areOthersAccepted) return 'wait';
   // The receiver may have recovered just before that probe, and would then accept the backlog too.
   if (facts.isNewestJustAccepted) return 'confirm';
   if (isSearchable) return 'search';
-  if (mayBeOutage) {
-    // A limit on the rate can let a small probe through, so the request must become as small before it is blamed.
-    if (isDivisible && facts.targetsCount === 1) return 'halve';
-    if (facts.provenMs < partialOutageMsMax) return 'wait';
-  }
   if (record !== 'refused' && facts.proofsCount < proofsMin) return 'confirm';
   // The response may mean a limit on the size, in words that `tooLarge` lacks.
   return blame === 'request' && isDivisible && facts.mayHalve ? 'halve' : 'drop';

@@ -54,13 +54,12 @@ export class WriteEndpoint {
       return {
         status: answer.status,
         text: Buffer.from(answer.body).toString('utf8', 0, kib).trim(),
-        hasRetryAfter: retryAfter !== undefined,
         reason: this.#reasonOf(answer.status, location),
         pauseMs: this.#pauseMsOf(retryAfter),
       };
     } catch (error) {
       reportIfBug(error);
-      return { status: 0, text: '', hasRetryAfter: false, reason: errorText(error), pauseMs: 0 };
+      return { status: 0, text: '', reason: errorText(error), pauseMs: 0 };
     }
   }
 

@@ -5,7 +5,6 @@ export class RequestEvidence {
   triesCount = 0;
   proofsCount = 0;
   failingSinceMs = Infinity;
-  provenSinceMs = Infinity;
   #blame: Blame = 'nothing';
 
   /** A part of the request need not wait again, but it needs proofs of its own. */
@@ -13,32 +12,21 @@ export class RequestEvidence {
     const part = new RequestEvidence();
     part.triesCount = this.triesCount;
     part.failingSinceMs = this.failingSinceMs;
-    part.provenSinceMs = this.provenSinceMs;
     part.#blame = this.#blame;
     return part;
   }
 
-  /** Proofs hold only for one blame. Otherwise, the minutes in which a shard was down would count against its first 500. */
+  /** Proofs hold only for one blame. Otherwise, those of an outage would count against the first 400 after it. */
   noteFailure(blame: Blame, nowMs: number): void {
     this.triesCount++;
     if (blame === this.#blame) return;
     this.#blame = blame;
     this.failingSinceMs = nowMs;
-    this.#forgetProofs();
-  }
-
-  noteProof(nowMs: number): void {
-    this.proofsCount++;
-    this.provenSinceMs = Math.min(this.provenSinceMs, nowMs);
-  }
-
-  noteRefusedProbe(): void {
-    this.triesCount = 0;
-    this.#forgetProofs();
-  }
-
-  #forgetProofs(): void {
     this.proofsCount = 0;
-    this.provenSinceMs = Infinity;
+  }
+
+  noteProbe(isAccepted: boolean): void {
+    if (isAccepted) this.proofsCount++;
+    else this.triesCount = this.proofsCount = 0;
   }
 }

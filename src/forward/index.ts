@@ -1,4 +1,3 @@
-export { partialOutageMsMax } from './decision.ts';
 export { type ReceiverFailure, receiverText } from './endpoint.ts';
 export type { EntryReport } from './entry-sender.ts';
 export { Forwarder, type ForwardReport, removedKeptMs } from './forwarder.ts';

@@ -22,6 +22,8 @@ const recentMs = 5 * secondMs;
 export interface RetriedFailure extends ReceiverFailure {
   readonly blame: Blame;
   readonly areOthersAccepted: boolean;
+  /** Of the request's targets, if other samples are accepted. */
+  readonly selectors?: readonly string[] | undefined;
 }
 
 export interface ReceiverListener {
@@ -65,8 +67,6 @@ export class RemoteReceiver {
   #halving: Promise<RequestEnd> | undefined;
   /** When a request was last accepted that was not a probe. */
   #deliveredMs = -Infinity;
-  /** When a request was last accepted that had failed before. Until then, failures did not depend on the samples. */
-  #recoveredMs = -Infinity;
   #wasAborted = false;
 
   constructor(entry: ForwardEntry, endpoint: WriteEndpoint, clock: Clock, listener: ReceiverListener) {
@@ -148,7 +148,6 @@ export class RemoteReceiver {
       const respondedMs = this.#clock.monotonicMs();
       if (isAccepted(response)) {
         this.#accept(points, round);
-        if (isRetry) this.#recoveredMs = respondedMs;
         return isRetry ? 'settled' : 'accepted';
       }
       const blame = blameOf(response);
@@ -160,7 +159,9 @@ export class RemoteReceiver {
         const end = await (blame === 'request' ? this.#halveInTurn(failed, sending) : this.#halve(failed, sending));
         if (end) return end;
       }
-      this.#listener.onFailure({ ...failureOf(response), blame, areOthersAccepted: evidence.proofsCount > 0 });
+      const areOthersAccepted = evidence.proofsCount > 0;
+      const selectors = areOthersAccepted ? round.extentOf(points)?.selectors : undefined;
+      this.#listener.onFailure({ ...failureOf(response), blame, areOthersAccepted, selectors });
       const backoffMs = backoffsMs.get(blame) ?? backoffMsMin;
       backoffsMs.set(blame, Math.min(backoffMsMax, 2 * backoffMs));
       const pauseMs = Math.max(action === 'wait' ? backoffMs : 0, response.pauseMs);
@@ -196,7 +197,6 @@ export class RemoteReceiver {
         stalledMs: nowMs - this.#deliveredMs,
         triesCount: evidence.triesCount,
         proofsCount: evidence.proofsCount,
-        provenMs: this.#clock.monotonicMs() - Math.max(evidence.provenSinceMs, this.#recoveredMs),
         areOthersAccepted,
         isNewestJustAccepted: this.#prober.newestAcceptedMs >= sentMs,
       });
@@ -204,12 +204,13 @@ export class RemoteReceiver {
     if (action !== 'probe') return action;
     // A receiver that asks for a pause gets no probe before it ends.
     if (response.pauseMs > 0 && record !== 'refused') await sleepUnlessAborted(this.#clock, response.pauseMs, signal);
-    if (!(await this.#prober.acceptsAfter(record === 'refused' ? nowMs - recentMs : nowMs, blame, signal))) {
-      evidence.noteRefusedProbe();
-      return decideIf(false);
-    }
-    evidence.noteProof(this.#clock.monotonicMs());
-    return decideIf(true);
+    const areOthersAccepted = await this.#prober.acceptsAfter(
+      record === 'refused' ? nowMs - recentMs : nowMs,
+      blame,
+      signal,
+    );
+    evidence.noteProbe(areOthersAccepted);
+    return decideIf(areOthersAccepted);
   }
 
   #youngAmong(points: Points, { list }: SendRound): Points {

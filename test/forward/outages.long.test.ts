@@ -18,30 +18,17 @@ async function afterOutage(outage: SiteResponse): Promise<PlayedReceiver> {
 }
 
 test('a backend that is down for an hour loses nothing, and the page Status points at it', async () => {
-  for (const response of ['hang', 502, 503, 504] as const) {
+  for (const response of ['hang', 500, 503, 529] as const) {
     const receiver = new PlayedReceiver();
     receiver.turnsAway = (samples) =>
       samples.some(({ labels }) => labels.get('instance') === 't1') ? response : undefined;
     await receiver.scrape(3, hourMs, undefined, minuteMs);
     assert.match(receiver.site.problems[0]?.remedy ?? '', /shards or backends is down\. Samples are queued/);
+    assert.match(receiver.site.problems[0]?.what ?? '', /include those of \{job="j",instance="t1"\}\.$/);
     receiver.turnsAway = () => undefined;
     await scrape(receiver, 2);
     assert.deepEqual([receiver.lackingTargets(), receiver.site.gapReasons], [[], []], `${response}`);
   }
-});
-
-test('the time in which a shard was down does not count against the 500 with which it starts', async () => {
-  const receiver = new PlayedReceiver();
-  for (const [status, minutes] of [
-    [500, 1],
-    [503, 10],
-    [500, 2],
-    [undefined, 1],
-  ] as const) {
-    receiver.shardOf = (series) => (series === 'm t1' ? status : undefined);
-    await scrape(receiver, minutes);
-  }
-  assert.deepEqual([receiver.lackingTargets(), receiver.site.gapReasons], [[], []]);
 });
 
 test('only a 4xx in unknown words gets a newest probe, and only directly after an old one', async () => {
@@ -49,7 +36,7 @@ test('only a 4xx in unknown words gets a newest probe, and only directly after a
     const { site } = await afterOutage(outage);
     const requests = site.requests.filter(({ atMs }) => atMs > site.clock.nowMs() - 4 * minuteMs);
     const newest = requests.filter(({ atMs, samples }) => samples.some(({ timeMs }) => timeMs >= atMs - 15 * secondMs));
-    assert.equal(newest.length > 0, outage === 400 || outage === 422, `${outage}`);
+    assert.equal(newest.length > 0, outage === 400 || outage === 403 || outage === 422, `${outage}`);
     for (const request of newest) {
       const before = site.requests[site.requests.indexOf(request) - 1];
       assert.deepEqual([before?.samples.length, request.samples.length], [1, 1]);

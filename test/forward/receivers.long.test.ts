@@ -12,7 +12,7 @@ const redirectsAndFailures = [301, 307, 500, 501, 502, 503, 504];
 const clientErrors = [
   400, 401, 402, 403, 404, 405, 406, 407, 408, 409, 410, 411, 413, 415, 418, 421, 422, 426, 429, 431,
 ];
-const unexplainedRefusals = [400, 403, 409, 413, 422, 429, 500, 507];
+const unexplainedRefusals = [400, 403, 409, 413, 422];
 const outages: readonly SiteResponse[] = [
   'hang',
   ...redirectsAndFailures,
@@ -34,7 +34,8 @@ const shardOutages: readonly SiteResponse[] = [
   'hang',
   502,
   503,
-  504,
+  500,
+  { status: 500, headers: { 'retry-after': '8' } },
   { status: 503, headers: { 'retry-after': '20' } },
 ];
 const unknownWordsForAge: readonly SiteResponse[] = [

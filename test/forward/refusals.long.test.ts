@@ -44,27 +44,8 @@ test('refusals that hit other targets each time stay within the budget, and the 
   }
 });
 
-test('a 500 drops a sample only after others were accepted for minutes, and later ones at once', async () => {
-  const receiver = new PlayedReceiver();
-  receiver.refusal = 500;
-  await receiver.scrape(3, 3 * minuteMs, (target) => target === 1);
-  assert.deepEqual(receiver.site.gapReasons, []);
-  assert.match(receiver.site.problems[0]?.remedy ?? '', /accepts other samples/);
-  await receiver.scrape(3, 2 * minuteMs, (target) => target === 1);
-  assert.deepEqual([receiver.lackingTargets(), receiver.site.entry.delayMs], [['t1'], 0]);
-});
-
-test('a part of the receiver that responds with 500 for two minutes costs nothing', async () => {
-  const receiver = new PlayedReceiver();
-  receiver.turnsAway = (samples) => (samples.some(({ labels }) => labels.get('instance') === 't1') ? 500 : undefined);
-  await receiver.scrape(3, 2 * minuteMs);
-  receiver.turnsAway = () => undefined;
-  await receiver.scrape(3, minuteMs);
-  assert.deepEqual([receiver.lackingTargets(), receiver.site.gapReasons], [[], []]);
-});
-
 test('an entry whose very first round is refused as a whole finds another target behind it', async () => {
-  for (const status of [400, 403, 500]) {
+  for (const status of [400, 403]) {
     const site = new ForwardSite();
     site.respond = (samples) => (samples.some(({ labels }) => labels.get('instance') === 'odd') ? status : 204);
     site.add([['a', 'b']], { instances: ['odd'] });

@@ -7,7 +7,6 @@ import {
   type ForwardGap,
   type ForwardReport,
   type GapReason,
-  partialOutageMsMax,
   type ReceiverFailure,
   receiverText,
   removedKeptMs,
@@ -16,6 +15,8 @@ import {
 import { hasTenant, type Tenants } from '../../model/index.ts';
 
 type TextOf = (failure: ReceiverFailure) => string;
+
+const namedTargetsMax = 5;
 
 const causes: Readonly<Record<GapReason, string>> = {
   crash: 'this node or its forwarding thread crashed',
@@ -58,22 +59,19 @@ function gapProblem(gap: ForwardGap, rejection: string | undefined, path: string
   };
 }
 
-function failureRemedy({ blame, areOthersAccepted }: RetriedFailure): string {
+function failureRemedy({ blame, areOthersAccepted, response }: RetriedFailure): string {
   const queued = 'Samples are queued, and the node retries automatically.';
-  if (blame === 'rate') return `Raise the receiver's limit on the rate, or lower max_samples_per_send. ${queued}`;
+  if (blame === 'rate') return `Raise the receiver's limit, or lower max_samples_per_send. ${queued}`;
   if (areOthersAccepted && blame === 'outage') {
     const way = 'If the receiver is healthy but fails on certain series, drop those with write_relabel_configs.';
     return `The receiver accepts other samples, so check whether one of its shards or backends is down. ${queued} ${way}`;
   }
-  if (areOthersAccepted) {
-    const refusal =
-      blame === 'receiver' ? `refuses these for ${partialOutageMsMax / minuteMs} minutes` : 'keeps refusing these';
-    return `The receiver accepts other samples. If it ${refusal}, they become a gap.`;
-  }
+  if (areOthersAccepted) return 'The receiver accepts other samples. If it keeps refusing these, they become a gap.';
   const check = `Check the receiver, and its entry in remote_write. ${queued}`;
-  if (blame === 'setup' || blame === 'outage') return check;
+  if (blame === 'setup') return check;
   const doubt = 'The response does not show that the samples are at fault, so they are kept.';
   const way = 'If they are too old for the receiver, set queue_config.sample_age_limit to go on without them.';
+  if (blame === 'outage') return response === '' ? check : `${check} ${way}`;
   return blame === 'size' ? `${check} ${doubt}` : `${check} ${doubt} ${way}`;
 }
 
@@ -83,7 +81,11 @@ function stateProblems(entry: EntryReport, textOf: TextOf): Problem[] {
     const remedy = `If that is a mistake, put it back by ${timeText(removedMs + removedKeptMs)}, and no sample is lost.`;
     return [warning(`The entry ${name} has left timbala.forward, so its receiver gets no samples.`, remedy)];
   }
-  if (failure) return [warning(`Forwarding to ${name} fails: ${textOf(failure)}.`, failureRemedy(failure))];
+  if (failure) {
+    const targets = failure.selectors?.slice(0, namedTargetsMax).join(', ');
+    const refused = targets ? ` The refused samples include those of ${targets}.` : '';
+    return [warning(`Forwarding to ${name} fails: ${textOf(failure)}.${refused}`, failureRemedy(failure))];
+  }
   const problems: Problem[] = [];
   if (delayMs >= minuteMs) {
     const remedy = `${delayRemedies[entry.bottleneck]}, or send fewer series with write_relabel_configs.`;
