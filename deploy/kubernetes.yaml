@@ -140,7 +140,7 @@ spec:
             # Only the first three, so that more replicas restart no pod.
             - --peers=timbala-0.timbala-nodes,timbala-1.timbala-nodes,timbala-2.timbala-nodes
             - --gossip-advertise-addr=$(POD_NAME).timbala-nodes:7946
-            - "--retention=5y,70GB"
+            - "--retention=5y"
           env:
             - name: POD_NAME
               valueFrom:

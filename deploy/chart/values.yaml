@@ -18,7 +18,7 @@ resources: {}
 volume:
   size: 100Gi
   storageClass: ''
-# A time, a size, or both: 5y,500GB. Without a size, the samples may take 70% of the volume.
+# A time, a size, or both: 5y,500GB. Without a size, a full volume refuses writes, and no sample is deleted early.
 retention: 5y
 
 # Names of existing Secrets. Each of their keys becomes a file in /etc/timbala, so no two may have the same key.
@@ -58,7 +58,7 @@ prometheusOperator:
   directories: []
 # Rule files by name, as maps or as text. `rule_files: [/etc/timbala-rules/*]` in config names them all.
 ruleFiles: {}
-# Additional flags of the nodes, without the leading dashes, such as `replica-labels: prometheus_replica`.
+# Additional flags of the nodes, without the leading dashes, such as `replica-labels: replica`.
 options: {}
 # Additional environment variables, as in a container spec.
 env: []

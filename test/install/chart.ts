@@ -84,12 +84,12 @@ test('the command of the page takes its values', { skip: withoutHelm }, async (c
   writeFileSync(join(shell.directory, 'values.yaml'), JSON.stringify(Object.assign({}, ...examples, { config })));
   const replacements = { 'upgrade --install': 'template', 'deploy/chart': chartFolder };
   const printed = await shell.run(command('helm upgrade --install'), replacements, { KUBECONFIG: '/dev/null' });
-  assert.match(printed, /"--retention=5y,350GB"/);
+  assert.match(printed, /"--retention=5y"/);
 });
 
 test('values arrive as they were written', { skip: withoutHelm }, () => {
   const given = argumentsOf(everything);
-  const expected = [`--http-cors-origin=${awkward}`, '--http-admin=off', '--processors=4', '--retention=5y,1433GB'];
+  const expected = [`--http-cors-origin=${awkward}`, '--http-admin=off', '--processors=4', '--retention=5y'];
   for (const option of [...expected, '--web-external-url=https://metrics.example'])
     assert.ok(given.includes(option), option);
   const files = Object.assign({}, ...manifestsOf(render(everything)).map(({ data }) => data));
@@ -101,9 +101,8 @@ test('values arrive as they were written', { skip: withoutHelm }, () => {
 
 test('sizes and large numbers are read as Kubernetes and the nodes read them', { skip: withoutHelm }, () => {
   const options: [object, string][] = [
-    [{ volume: { size: '500G' } }, '--retention=5y,325GB'],
-    [{ volume: { size: '1.5Ti' } }, '--retention=5y,1075GB'],
-    [{ volume: { size: '2048Mi' }, retention: '1d180m' }, '--retention=1d180m,1GB'],
+    [{ volume: { size: '500G' } }, '--retention=5y'],
+    [{ volume: { size: '2048Mi' }, retention: '1d180m' }, '--retention=1d180m'],
     [{ retention: '4096M,1y' }, '--retention=4096M,1y'],
     [{ options: { zeros: 50_000_000 } }, '--zeros=50000000'],
   ];

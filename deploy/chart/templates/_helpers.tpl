@@ -82,7 +82,7 @@ http{{ if .Values.ingress.tlsSecret }}s{{ end }}://{{ .Values.ingress.host }}
 - --peers={{ slice (include "timbala.hosts" . | splitList ",") 0 3 | join "," }}
 {{- end }}
 - --gossip-advertise-addr=$(POD_NAME).{{ include "timbala.name" . }}-nodes:7946
-- {{ include "timbala.retention" . | print "--retention=" | quote }}
+- {{ print "--retention=" .Values.retention | quote }}
 {{- if include "timbala.config" . }}
 - --config-file=/etc/timbala/timbala.yml
 {{- end }}

@@ -17,15 +17,9 @@
 {{- end }}
 {{- end }}
 
-{{/* The whole GiB of a volume that samples may take by default. The WAL and merges need the rest. */}}
+{{/* The whole GiB of a volume that samples can take. The WAL and merges need the rest. */}}
 {{- define "timbala.samplesGib" -}}
 {{ div (include "timbala.bytes" .Values.volume.size | mul 7) 10737418240 }}
-{{- end }}
-
-{{/* A full volume refuses writes, so there is always a size. */}}
-{{- define "timbala.retention" -}}
-{{- .Values.retention }}
-{{- if not (include "timbala.optionBytes" .Values.retention) }},{{ include "timbala.samplesGib" . }}GB{{ end }}
 {{- end }}
 
 {{/* The limit of a node's memory. There is always one, because a node divides what its container may use. */}}
