@@ -54,7 +54,7 @@ export async function answerSearch(context: QueryContext, call: ApiCall): Promis
     ...(includesScore && { score }),
     ...metadata?.get(text),
   }));
-  const end = { status: 'success', has_more: found.length > limit };
+  const end = { status: 'success', has_more: found.length > limit, returned: Math.min(found.length, limit) };
   const chunks = lines(batches(results, batchSize, completeness(context, call)), end);
   return { chunks, headers: { 'content-type': 'application/x-ndjson; charset=utf-8' } };
 }
@@ -90,6 +90,7 @@ async function searchedTexts(
 }
 
 function readTerms(parameters: Parameters): SearchTerms {
+  if (parameters.all('search_expr')[0]) throw new ApiError('bad_data', 'search_expr is not supported; use search[]');
   const terms = parameters.all('search[]');
   if (terms.length > termsMax) {
     throw new ApiError('bad_data', `too many search[] terms: got ${terms.length}, maximum is ${termsMax}`);

@@ -7,7 +7,7 @@ import { jsonHeaders, successAnswer, textAnswer } from './errors.ts';
  * Version of Prometheus whose HTTP API and PromQL are implemented. Grafana and others read `version` to choose
  * features, so it can't be Timbala's own version.
  */
-export const prometheusVersion = '3.16.0';
+export const prometheusVersion = '3.17.0';
 
 export const healthyHandler: HttpHandler = () => textAnswer(200, 'Timbala is healthy.');
 

@@ -1,5 +1,5 @@
 // Scripts of our own, in the format of Prometheus's (test/promql/own): syntax that Prometheus knows, but hides behind feature flags or
-// tests little. They hold on Prometheus 3.16 too, with these flags.
+// tests little. Most were also run on Prometheus 3.16, with these flags.
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';

@@ -7,14 +7,14 @@ const version = readFileSync(join(import.meta.dirname, '../../.ci/prometheus-ver
 const goModule = `github.com/prometheus/prometheus@${version}`;
 const missing = `Prometheus's test scripts are missing; install Go, and run \`go mod download ${goModule}\``;
 
-/** Scripts for features that Prometheus has only behind a flag, and Timbala not at all (docs/promql.md). */
-const unsupported = new Set(['unquoted_utf8_names.test']);
+const { status, stdout } = spawnSync('go', ['env', 'GOMODCACHE'], { encoding: 'utf8' });
+/** The folder of the module. It does not exist if the scripts are missing. */
+export const prometheusSource = join(status === 0 ? stdout.trim() : '', goModule);
 
 function readScripts(): Map<string, string> {
-  const { status, stdout } = spawnSync('go', ['env', 'GOMODCACHE'], { encoding: 'utf8' });
-  const folder = status === 0 ? join(stdout.trim(), goModule, 'promql/promqltest/testdata') : '';
+  const folder = join(prometheusSource, 'promql/promqltest/testdata');
   const names = existsSync(folder) ? readdirSync(folder) : [];
-  const wanted = names.filter((name) => name.endsWith('.test') && !unsupported.has(name));
+  const wanted = names.filter((name) => name.endsWith('.test'));
   if (wanted.length === 0 && process.env['TIMBALA_TEST_REQUIRE_PROMQL_SCRIPTS'] === '1') {
     throw new Error(`PROMQL_SCRIPTS_MISSING: ${missing}`);
   }

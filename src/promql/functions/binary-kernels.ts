@@ -30,6 +30,28 @@ export function isTrim(operator: BinaryOperator): operator is TrimOperator {
   return operator === '</' || operator === '>/';
 }
 
+/** NaN unless both operands are integers from 0 to 2⁵³ − 1. `ofHalves` gets 32 bits of each. */
+function bitwise(ofHalves: (left: number, right: number) => number): (left: number, right: number) => number {
+  const isValid = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
+  return (left, right) =>
+    isValid(left) && isValid(right)
+      ? ofHalves(left / 2 ** 32, right / 2 ** 32) * 2 ** 32 + (ofHalves(left, right) >>> 0)
+      : NaN;
+}
+
+const bitwiseOperators = {
+  bitand: bitwise((left, right) => left & right),
+  bitor: bitwise((left, right) => left | right),
+  bitxor: bitwise((left, right) => left ^ right),
+};
+
+const bitwiseKernel =
+  (operator: keyof typeof bitwiseOperators): ArithmeticKernel =>
+  (left, right, out) => {
+    const apply = bitwiseOperators[operator];
+    for (let i = 0; i < out.length; i++) out[i] = apply(left[i] as number, right[i] as number);
+  };
+
 export const arithmeticKernels: Readonly<Record<ArithmeticOperator, ArithmeticKernel>> = {
   '+': (left, right, out) => {
     for (let i = 0; i < out.length; i++) out[i] = (left[i] as number) + (right[i] as number);
@@ -52,6 +74,9 @@ export const arithmeticKernels: Readonly<Record<ArithmeticOperator, ArithmeticKe
   atan2: (left, right, out) => {
     for (let i = 0; i < out.length; i++) out[i] = atan2(left[i] as number, right[i] as number);
   },
+  bitand: bitwiseKernel('bitand'),
+  bitor: bitwiseKernel('bitor'),
+  bitxor: bitwiseKernel('bitxor'),
 };
 
 export const comparisonKernels: Readonly<Record<ComparisonOperator, ComparisonKernel>> = {
@@ -92,6 +117,10 @@ export function binaryNumber(operator: ArithmeticOperator | ComparisonOperator, 
       return pow(left, right);
     case 'atan2':
       return atan2(left, right);
+    case 'bitand':
+    case 'bitor':
+    case 'bitxor':
+      return bitwiseOperators[operator](left, right);
     case '==':
       return left === right ? 1 : 0;
     case '!=':

@@ -21,12 +21,12 @@ interface DayTime {
 const goOriginSeconds = 9_223_372_028_741_760_000n;
 
 /**
- * Fractions are cut towards zero. As in Go on amd64, NaN and values that exceed 64 bits become the smallest integer, and times before Go's
+ * Fractions are rounded down. As in Go on amd64, NaN and values that exceed 64 bits become the smallest integer, and times before Go's
  * first year become times in its last years.
  */
 function dayTime(value: number): DayTime {
   if (value > -(2 ** 53) && value < 2 ** 53) {
-    const whole = Math.trunc(value);
+    const whole = Math.floor(value);
     const days = Math.floor(whole / secondsPerDay);
     return { days, seconds: whole - days * secondsPerDay };
   }

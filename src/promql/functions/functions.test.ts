@@ -88,7 +88,7 @@ test('dates beyond 64-bit seconds equal those of Go', () => {
       String(seconds),
     );
   }
-  assert.equal(call('hour', -0.5), 0);
+  assert.equal(call('hour', -0.5), 23);
 });
 
 test('label_replace replaces references to groups', () => {

@@ -8,6 +8,7 @@ export {
   bucketQuantile,
   bucketQuantiles,
   MonotonicityReport,
+  between,
   quantileOf,
   sortedQuantileOf,
 } from './quantile.ts';

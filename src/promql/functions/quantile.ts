@@ -24,8 +24,12 @@ function interpolate(quantile: number, values: Float64Array, first: number, coun
   const weight = rank - lower;
   const lowerValue = values[first + lower] as number;
   if (weight === 0) return lowerValue;
-  return lowerValue * (1 - weight) + (values[first + Math.min(last, lower + 1)] as number) * weight;
+  return between(lowerValue, values[first + Math.min(last, lower + 1)] as number, weight);
 }
+
+/** Equal values are not weighted, because that would round them. */
+export const between = (lower: number, upper: number, weight: number): number =>
+  Object.is(lower, upper) ? lower : lower * (1 - weight) + upper * weight;
 
 /** The result of every quantile function for a φ outside [0, 1]. Undefined: φ is valid. */
 function quantileOutOfRange(quantile: number): number | undefined {

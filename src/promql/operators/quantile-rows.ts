@@ -3,7 +3,7 @@
 // A window whose values never fall, as those of a constant or a counter, is sorted as it is.
 // It refuses series with NaN or −0, because their order is a special case.
 import type { SampleBuffer } from '../../model/index.ts';
-import { sortedQuantileOf } from '../functions/index.ts';
+import { between, sortedQuantileOf } from '../functions/index.ts';
 import type { QueryControl } from '../queryable.ts';
 import { nextFall } from './counter-rows.ts';
 import { HighestValues } from './highest-values.ts';
@@ -144,9 +144,8 @@ function highQuantile(
   if (!highest.moveTo(values, first, end, neededCount)) return undefined;
   const lowerValue = highest.descending[last - lower] as number;
   const weight = rank - lower;
-  // The same operations as in functions/quantile.ts.
   if (weight === 0) return lowerValue;
-  return lowerValue * (1 - weight) + (highest.descending[last - lower - 1] as number) * weight;
+  return between(lowerValue, highest.descending[last - lower - 1] as number, weight);
 }
 
 /** Copies values[first … end − 1] in ascending order; returns how many there are. */

@@ -106,7 +106,7 @@ export interface UnaryExpression {
   readonly position: Position;
 }
 
-export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%' | '^' | 'atan2';
+export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%' | '^' | 'atan2' | 'bitand' | 'bitor' | 'bitxor';
 export type ComparisonOperator = '==' | '!=' | '>' | '<' | '>=' | '<=';
 export type SetOperator = 'and' | 'or' | 'unless';
 /** Operators that remove buckets of native histograms. */

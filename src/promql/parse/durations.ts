@@ -1,6 +1,6 @@
 // Turns duration expressions (`[5m + step()]`) into milliseconds. This needs the step and the range of the query.
 import { TimbalaError } from '../../base/index.ts';
-import { maxOf, minOf, pow } from '../functions/math/index.ts';
+import { maxIgnoringNan, minIgnoringNan, pow } from '../functions/math/index.ts';
 import type { DurationExpression, Expression, VectorSelector } from './ast.ts';
 
 export interface QueryTiming {
@@ -117,8 +117,8 @@ function evaluate(expression: DurationExpression, timing: QueryTiming): number {
     case '^':
       return pow(left, right);
     case 'min_of':
-      return minOf(left, right);
+      return minIgnoringNan(left, right);
     case 'max_of':
-      return maxOf(left, right);
+      return maxIgnoringNan(left, right);
   }
 }

@@ -7,7 +7,8 @@ type Features = Readonly<Record<string, true>>;
 
 const modifiers =
   'anchored bool by fill fill_left fill_right group_left group_right ignoring offset on smoothed without'.split(' ');
-const abilities = 'at_modifier duration_expr negative_offset per_query_lookback_delta subqueries'.split(' ');
+const abilities =
+  'at_modifier duration_expr negative_offset per_query_lookback_delta subqueries unquoted_utf8_names'.split(' ');
 
 const allOf = (names: Iterable<string>): Features =>
   Object.fromEntries([...names].sort().map((name) => [name, true] as const));

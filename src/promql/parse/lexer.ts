@@ -8,8 +8,10 @@ import { keywords, type Token } from './tokens.ts';
 
 const isSpace = (character: string): boolean => /^[ \t\n\r]$/.test(character);
 const isDigit = (character: string): boolean => /^[0-9]$/.test(character);
-const isNameStart = (character: string): boolean => /^[a-zA-Z_]$/.test(character);
-const isNameContinue = (character: string): boolean => /^[a-zA-Z0-9_]$/.test(character);
+const isNameStart = (character: string): boolean => /^[\p{L}_]$/u.test(character);
+const isNameContinue = (character: string): boolean => /^[\p{L}0-9_.]$/u.test(character);
+/** Must not follow a number or a duration. */
+const isAlphanumeric = (character: string): boolean => /^\w$/.test(character);
 
 const endOfInput = '';
 const durationWords: ReadonlySet<string> = new Set(['step', 'range', 'max_of', 'min_of']);
@@ -224,7 +226,7 @@ export class Lexer {
   #tokenInsideBraces(): Token {
     const character = this.#take();
     if (isNameStart(character)) {
-      while (isNameContinue(this.#peek())) this.#position++;
+      while (isNameContinue(this.#peek())) this.#take();
       return this.#emit('identifier');
     }
     switch (character) {
@@ -255,9 +257,10 @@ export class Lexer {
   }
 
   #word(): Token {
-    while (isNameContinue(this.#peek()) || this.#peek() === ':') this.#position++;
+    while (isNameContinue(this.#peek()) || this.#peek() === ':') this.#take();
     const text = this.#text.slice(this.#start, this.#position);
-    const word = text.toLowerCase();
+    // Some letters outside ASCII, such as the Kelvin sign, have a lower case within it.
+    const word = /^\w+$/.test(text) ? text.toLowerCase() : text;
     if (word === 'inf' || word === 'nan') return this.#emit('number');
     if (keywords.has(word) && !(wordsBeforeParenthesis.has(word) && !this.#parenthesisFollows()))
       return this.#emit(word);
@@ -332,7 +335,7 @@ export class Lexer {
       this.#accept(/^s$/);
     }
     const end = this.#position;
-    if (isNameContinue(this.#take())) return false;
+    if (isAlphanumeric(this.#take())) return false;
     this.#position = end;
     return true;
   }
@@ -371,7 +374,7 @@ export class Lexer {
         break;
       }
     }
-    return this.#position > first && !isNameContinue(this.#peek());
+    return this.#position > first && !isAlphanumeric(this.#peek());
   }
 }
 

@@ -112,6 +112,7 @@ test('both grammars accept queries of their common constructs', () => {
 /** PromQL that lezer-promql refuses or reads in another way. */
 const acceptedByUsAlone = [
   /\d\.(?!\d)/, // "5." is a number
+  /[\p{L}_:][\p{L}\w:]*\.|[^\0-~]|\bbit(?:and|x?or)\b/iu, // since 3.17
   /0x_/i, // "0x_1f" is a number
   /\boffset\b/i, // a metric may have this name, and a number may follow without a space
   /\b(?:min_of|max_of|step|range|start|end)\s*\(/i, // functions since 3.16

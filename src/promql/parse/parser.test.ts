@@ -57,6 +57,16 @@ test('trees print as in Prometheus, on one line and over several', () => {
   assert.ok(printedCount > 100);
 });
 
+test('names with dots are printed in quotes, and a signed base in parentheses', () => {
+  const printed = {
+    'sum by (k8s.pod) (größe.x{a.b="c"})': 'sum by ("k8s.pod") ({"a.b"="c",__name__="größe.x"})',
+    'inf ^ 2': '(+Inf) ^ 2',
+    'bitand BITOR on (bitxor) b': 'bitand bitor on (bitxor) b',
+    'x[(1s1ms)]': 'x[(1s1ms)]',
+  };
+  for (const [query, text] of Object.entries(printed)) assert.equal(expressionToString(parseExpression(query)), text);
+});
+
 test('printed text parses to the same tree', () => {
   for (const { text, formatted = '' } of golden) {
     if (text === undefined) continue;

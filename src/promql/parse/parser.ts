@@ -1,4 +1,4 @@
-// The parser: a Pratt parser (operator precedence by recursion) for the grammar of Prometheus 3.16. It stops at the first error, with
+// The parser: a Pratt parser (operator precedence by recursion) for the grammar of Prometheus 3.17. It stops at the first error, with
 // Prometheus's text and position.
 import type { Labels, Matcher } from '../../model/index.ts';
 import { functionSignatures } from './signatures.ts';
@@ -87,6 +87,9 @@ const precedences: ReadonlyMap<string, number> = new Map([
   ['/', multiplicationPrecedence],
   ['%', multiplicationPrecedence],
   ['atan2', multiplicationPrecedence],
+  ['bitand', multiplicationPrecedence],
+  ['bitor', multiplicationPrecedence],
+  ['bitxor', multiplicationPrecedence],
   ['^', powerPrecedence],
 ]);
 

@@ -37,7 +37,7 @@ export function expressionToString(expression: Expression): string {
     case 'parentheses':
       return `(${expressionToString(expression.expression)})`;
     case 'binary':
-      return `${expressionToString(expression.left)} ${operatorText(expression)} ${expressionToString(expression.right)}`;
+      return `${expressionToString(leftOf(expression))} ${operatorText(expression)} ${expressionToString(expression.right)}`;
     case 'aggregation': {
       const values = [expression.parameter, expression.expression].filter((value) => value !== undefined);
       return `${aggregationText(expression)}(${values.map(expressionToString).join(', ')})`;
@@ -48,18 +48,25 @@ export function expressionToString(expression: Expression): string {
 }
 
 function numberText({ value, isDuration }: NumberLiteral): string {
-  return isDuration ? formatDuration(value * 1000) : formatFloat(value);
+  return isDuration ? formatDuration(Math.round(value * 1000)) : formatFloat(value);
 }
 
-function selectorText({ name, matchers }: VectorSelector): string {
+/** `^` binds tighter than a sign, so a base that is printed with one needs parentheses. */
+function leftOf({ operator, left }: BinaryExpression): Expression {
+  const isSigned = left.kind === 'unary' || (left.kind === 'number' && /^[+-]/.test(formatFloat(left.value)));
+  return operator === '^' && isSigned ? { kind: 'parentheses', expression: left, position: left.position } : left;
+}
+
+function selectorText({ name: written, matchers }: VectorSelector): string {
+  // Other names become a matcher, which programs before Prometheus 3.17 can read too.
+  const name = /^[\w:]*$/.test(written) ? written : '';
   const texts: string[] = [];
   for (const matcher of matchers) {
     const isName = matcher.name === metricNameLabel && matcher.operator === '=' && matcher.value === name;
     if (isName && name !== '') continue;
     texts.push(`${writeLabelName(matcher.name)}${matcher.operator}${quoteText(matcher.value)}`);
   }
-  // The selector of info() may be empty. Prometheus prints nothing then, and that text does not parse.
-  if (texts.length === 0) return name || '{}';
+  if (texts.length === 0) return name;
   return `${name}{${texts.sort(compareUtf8).join(',')}}`;
 }
 
@@ -193,7 +200,7 @@ class Formatter {
       case 'parentheses':
         return `${indent}(\n${this.format(expression.expression, level + 1)}\n${indent})`;
       case 'binary': {
-        const left = this.format(expression.left, level + 1);
+        const left = this.format(leftOf(expression), level + 1);
         return `${left}\n${indent}${operatorText(expression)}\n${this.format(expression.right, level + 1)}`;
       }
       case 'aggregation':

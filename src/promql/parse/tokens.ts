@@ -6,7 +6,7 @@ const aggregatorWords =
   'sum avg count min max group stddev stdvar topk bottomk count_values quantile limitk limit_ratio'.split(' ');
 const modifierWords =
   'offset smoothed anchored by without on ignoring group_left group_right fill fill_left fill_right bool'.split(' ');
-const operatorWords = 'and or unless atan2'.split(' ');
+const operatorWords = 'and or unless atan2 bitand bitor bitxor'.split(' ');
 const preprocessorWords = 'start end step range max_of min_of'.split(' ');
 const operatorSymbols = '+ - * / % ^ == != <= < >= > </ >/ =~ !~ @'.split(' ');
 

@@ -197,7 +197,7 @@ class TypeCheck {
     }
   }
 
-  /** Checks the second argument of info(): braces with any number of matchers. */
+  /** Checks the second argument of info(): braces with at least one matcher. */
   #labelsOnly(argument: Expression, call: Position): void {
     const type = typeOf(argument);
     if (type !== 'vector') {
@@ -205,7 +205,9 @@ class TypeCheck {
       throw this.#error(call, reason);
     }
     if (argument.kind !== 'vector-selector') throw this.#error(argument.position, 'expected label selectors only');
-    if (argument.name === '') return;
-    throw this.#error(argument.position, 'expected label selectors only, got vector selector instead');
+    if (argument.name !== '')
+      throw this.#error(argument.position, 'expected label selectors only, got vector selector instead');
+    if (argument.matchers.length === 0)
+      throw this.#error(argument.position, 'data label selector must contain at least one label matcher');
   }
 }

@@ -60,9 +60,10 @@ test('a selector leaves out buckets if no function above it needs them', () => {
     'histogram_count(a) + histogram_quantile(0.5, b)': ['a'],
     'histogram_sum(sum(rate(a[1m]))) / b': ['a[60000]'],
     'histogram_count(a unless histogram_quantile(0.5, b) < 3)': ['a'],
-    'histogram_count(increase(a[1h:1m]) + b)': ['b'],
+    'histogram_count(increase(a[1h:1m]) or b)': ['b'],
+    'histogram_count(a + b) + timestamp(resets(c[1m]))': [],
     'histogram_avg(a >/ 2) + histogram_avg(changes(b[1m])) + histogram_avg(c == d)': [],
-    'count_values("v", histogram_count(a))': [],
+    'count_values("v", histogram_count(a))': ['a'],
   };
   for (const [text, expected] of Object.entries(cases)) {
     assert.deepEqual(marked(markHistogramTotals(planOf(text))), expected, text);

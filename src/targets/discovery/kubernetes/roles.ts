@@ -153,13 +153,16 @@ const roles: {
   },
 
   service({ metadata, spec, status }) {
-    const balancers = status.loadBalancer.ingress.flatMap(({ ip }) => ip || []).join() || spec.loadBalancerIP;
+    const balancers = status.loadBalancer.ingress.flatMap(({ ip }) => ip || []).join();
     return spec.ports.map(({ name, port, protocol }) => ({
       ...addressOf(`${metadata.name}.${metadata.namespace}.svc`, port),
       ...(spec.type === 'ExternalName'
         ? { service_external_name: spec.externalName }
         : { service_cluster_ip: spec.clusterIP }),
-      service_loadbalancer_ip: spec.type === 'LoadBalancer' ? balancers : undefined,
+      ...(spec.type === 'LoadBalancer' && {
+        service_loadbalancer_ip: spec.loadBalancerIP,
+        service_loadbalancer_ips: balancers && `,${balancers},`,
+      }),
       service_port_name: name,
       service_port_number: port,
       service_port_protocol: protocol,
