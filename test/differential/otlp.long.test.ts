@@ -19,7 +19,7 @@ const prometheus = findPrometheus(3, false);
 
 const nameParts = ['http', 'server.duration', 'total', 'bytes', 'cpu_ratio', 'k8s/pod', 'größe'];
 const units = ['', '1', 's', 'ms', 'By', 'By/s', '{request}', '{request}/s', '%', 'widgets'];
-const keys = ['http.route', 'http_route', 'le', 'job', '1st', '_hidden', 'ü', 'empty'];
+const keys = ['http.route', 'http_route', 'le', 'job', '1st', '_hidden', 'a..b', '__r..s__', 'ü', 'empty'];
 const values = ['/a', '', 'ö 😀', 'a"b\\c'];
 
 /** Valid metrics of all kinds, each with some data points of one series. */
@@ -41,6 +41,8 @@ function randomMetrics(random: SeededRandom, endMs: number, aggregationTemporali
         count: sum(positive) + sum(negative) + zeroCount,
         sum: 3.5,
         zeroCount,
+        // Without one, the node deliberately keeps that of Prometheus 3.16.
+        zeroThreshold: 2 ** -900,
         positive: { offset: random.below(40) - 20, bucketCounts: positive },
         negative: { offset: -2, bucketCounts: negative },
       };
@@ -109,44 +111,49 @@ async function post(url: string, path: string, type: string, body: Uint8Array<Ar
   return text;
 }
 
-const strategies = translationStrategies.slice(1);
-test('the settings of Prometheus have the same effect', { skip: !prometheus && skipReason }, async (t) => {
+const promoted = { promote_resource_attributes: ['k8s.pod/name', 'http.route', 'absent'] };
+const sections = [
+  ...translationStrategies
+    .slice(1)
+    .map((name) => ({ ...promoted, translation_strategy: name, keep_identifying_resource_attributes: true })),
+  { promote_all_resource_attributes: true, ignore_resource_attributes: ['host.name'], promote_scope_metadata: true },
+  {
+    convert_histograms_to_nhcb: true,
+    label_name_underscore_sanitization: false,
+    label_name_preserve_multiple_underscores: false,
+  },
+];
+test('the section otlp has the same effect', { skip: !prometheus && skipReason }, async (t) => {
   assert(prometheus);
   const directory = temporaryDirectory('otlp-settings');
   t.after(() => removeDirectory(directory));
   const nowMs = Date.now();
   const metrics = randomMetrics(new SeededRandom(seed + 1), nowMs);
-  for (const translationStrategy of strategies) {
-    const promoted = ['k8s.pod/name', 'http.route', 'absent'];
-    const config = `otlp:
-  translation_strategy: ${translationStrategy}
-  promote_resource_attributes: ${JSON.stringify(promoted)}
-  keep_identifying_resource_attributes: true
-`;
-    const peer = await startPrometheus({
-      directory: `${directory}/${translationStrategy}`,
-      binary: prometheus.path,
-      config,
-      extraArguments: ['--web.enable-otlp-receiver'],
-    });
-    t.after(() => peer.kill());
-    const requestOf = (job: string): Uint8Array<ArrayBuffer> =>
-      otlpJson({ 'service.name': job, 'host.name': 'h', 'k8s.pod/name': 'p', 'http.route': 'r' }, metrics);
-    await post(peer.url, 'otlp/v1/metrics', 'application/json', requestOf('theirs'));
-    const settings = {
-      translationStrategy,
-      promotedAttributes: promoted,
-      keepsIdentifyingAttributes: true,
-      storesDeltas: false,
+  const scope = { name: 'http', version: '2', attributes: attributesOf({ 'team.name': 't' }) };
+  const resourceOf = (labels: Record<string, string>) => ({
+    resource: { attributes: attributesOf({ 'service.name': 'shop', ...labels }) },
+    scopeMetrics: [{ scope, schemaUrl: 'u', metrics: metrics.slice(1) }, { metrics: metrics.slice(0, 1) }],
+  });
+  const resourceMetrics = [
+    resourceOf({ 'host.name': 'h', 'k8s.pod/name': 'p', 'http.route': 'r' }),
+    resourceOf({ 'service.instance.id': 'bare' }),
+  ];
+  for (const [index, otlp] of sections.entries()) {
+    const config = JSON.stringify({ otlp });
+    const extraArguments = ['--web.enable-otlp-receiver'];
+    const servers = await Promise.all([
+      startPrometheus({ directory: `${directory}/theirs-${index}`, binary: prometheus.path, config, extraArguments }),
+      startTimbala({ directory: `${directory}/ours-${index}`, config }),
+    ]);
+    const storedBy = async ({ url }: { url: string }): Promise<SeriesEntry[]> => {
+      await post(url, 'otlp/v1/metrics', 'application/json', Buffer.from(JSON.stringify({ resourceMetrics })));
+      return seriesOf(url, 'shop', nowMs);
     };
-    for (const body of translated(requestOf('ours'), undefined, settings).bodies) {
-      await post(peer.url, 'write', 'application/x-protobuf;proto=io.prometheus.write.v2.Request', body);
-    }
-    const withoutJob = async (job: string): Promise<unknown> =>
-      JSON.parse(JSON.stringify(await seriesOf(peer.url, job, nowMs)).replaceAll(`"${job}"`, '""'));
-    const expected = await withoutJob('theirs');
-    assert.ok((expected as unknown[]).length > metricsCount);
-    assert.deepEqual(await withoutJob('ours'), expected, translationStrategy);
+    const [expected = [], stored] = await Promise.all(servers.map(storedBy)).finally(() =>
+      Promise.all(servers.map((server) => server.kill())),
+    );
+    assert.ok(expected.length > metricsCount);
+    assert.deepEqual(stored, expected, config);
   }
 });
 

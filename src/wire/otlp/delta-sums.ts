@@ -48,7 +48,7 @@ export function sumOfHistograms(points: readonly HistogramPoint[]): HistogramPoi
   };
 }
 
-/** Has the widest buckets that any of the points uses. All have the same zero bucket (exponential-histogram.ts). */
+/** Has the widest buckets that any of the points uses. The points of a series are taken to have the same zero bucket. */
 export function sumOfNative(points: readonly NativePoint[]): NativePoint {
   const all = points.flatMap(({ histogram }) => histogram ?? []);
   const filled = all.filter(({ positive, negative }) => positive.counts.length + negative.counts.length > 0);

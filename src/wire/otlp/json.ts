@@ -15,6 +15,8 @@ type Scalar =
   | 'fixed64'
   | 'sfixed64'
   | 'double'
+  // JavaScript writes NaN and the infinities as null. If such a field were left out, it would count as 0.
+  | 'double or null'
   | 'temporality';
 interface JsonField {
   readonly number: number;
@@ -73,7 +75,8 @@ const exponentialPoint = fields({
   attributes: [1, () => keyValue],
   ...times,
   count: [4, 'fixed64'],
-  sum: [5, 'double'],
+  sum: [5, 'double or null'],
+  zeroThreshold: [14, 'double'],
   scale: [6, 'zigzag'],
   zeroCount: [7, 'fixed64'],
   positive: [8, () => buckets],
@@ -81,12 +84,12 @@ const exponentialPoint = fields({
   exemplars: [11, () => exemplar],
   flags: [10, 'varint'],
 });
-const quantile = fields({ quantile: [1, 'double'], value: [2, 'double'] });
+const quantile = fields({ quantile: [1, 'double'], value: [2, 'double or null'] });
 const summaryPoint = fields({
   attributes: [7, () => keyValue],
   ...times,
   count: [4, 'fixed64'],
-  sum: [5, 'double'],
+  sum: [5, 'double or null'],
   quantileValues: [6, () => quantile],
   flags: [8, 'varint'],
 });
@@ -109,7 +112,8 @@ const metric = fields({
   exponentialHistogram: [10, data(exponentialPoint)],
   summary: [11, data(summaryPoint)],
 });
-const scopeMetrics = fields({ metrics: [2, () => metric] });
+const scope = fields({ name: [1, 'text'], version: [2, 'text'], attributes: [3, () => keyValue] });
+const scopeMetrics = fields({ scope: [1, () => scope], metrics: [2, () => metric], schemaUrl: [3, 'text'] });
 const resource = fields({ attributes: [1, () => keyValue] });
 const resourceMetrics = fields({ resource: [1, () => resource], scopeMetrics: [2, () => scopeMetrics] });
 const request = fields({ resourceMetrics: [1, () => resourceMetrics] });
@@ -170,7 +174,7 @@ class JsonRewriter {
     writer.clear();
     for (const [key, content] of Object.entries(value)) {
       const field = known.get(key) ?? known.get(camelCase(key));
-      if (!field || content === null) continue;
+      if (!field || (content === null && field.type !== 'double or null')) continue;
       for (const each of Array.isArray(content) ? content : [content])
         this.#writeField(writer, field, each, key, depth);
     }
@@ -197,8 +201,9 @@ class JsonRewriter {
         return writer.bytes(bytes);
       }
       case 'double':
+      case 'double or null':
         begin(wireTypes.eightBytes);
-        return writer.f64(doubleOf(value, name));
+        return writer.f64(value === null && type !== 'double' ? NaN : doubleOf(value, name));
       case 'fixed64':
       case 'sfixed64':
         begin(wireTypes.eightBytes);

@@ -11,7 +11,12 @@ test('cached attributes give the right labels for each target and kind of metric
     const cache = new LabelCache(bytesMax);
     for (let round = 0; round < 2; round++) {
       for (const job of ['a', 'b']) {
-        const dataPoints = ['x', 'y', 'z'].map((le) => ({ ...atMs(1000), count: 1, attributes: attributesOf({ le }) }));
+        const dataPoints = ['x', 'y', 'z'].map((le) => ({
+          ...atMs(1000),
+          asInt: 0,
+          count: 1,
+          attributes: attributesOf({ le }),
+        }));
         const metrics = [
           { name: 'g', gauge: { dataPoints } },
           { name: 'h', histogram: { aggregationTemporality: 2, dataPoints: dataPoints.slice(1, 2) } },

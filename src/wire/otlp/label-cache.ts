@@ -23,13 +23,11 @@ export class LabelCache {
    * and WIRE_CORRUPT.
    */
   labelsOf(attributes: FieldReader | undefined, target: Target): PointLabels {
-    const targetKey = [target.job, target.instance, ...target.promoted.flat()].join('\0');
+    const targetKey = [target.job, target.instance, ...target.promoted.flat(), '', ...target.ofScope.flat()].join('\0');
     const key = attributes?.rawText() ?? '';
     const known = this.#known.get(targetKey)?.get(key);
     if (known) return known;
-    const labels = pointLabels(
-      translateLabels(attributes ? readAttributes(attributes) : [], target, this.settings.translationStrategy),
-    );
+    const labels = pointLabels(translateLabels(attributes ? readAttributes(attributes) : [], target, this.settings));
     this.#keep(targetKey, key, labels);
     return labels;
   }

@@ -59,6 +59,7 @@ export interface ExponentialPoint extends ObservedPoint {
   readonly sum: number | undefined;
   readonly scale: number;
   readonly zeroCount: number;
+  readonly zeroThreshold: number;
   readonly positive: DenseBuckets;
   readonly negative: DenseBuckets;
 }
@@ -72,16 +73,29 @@ export interface SummaryPoint extends DataPoint {
 /** A resource, such as a process, with its metrics. */
 export interface ResourceMetrics {
   readonly attributes: readonly Attribute[];
+  readonly scopes: Iterable<ScopeMetrics>;
+}
+
+/** The library that has made some metrics. */
+export interface OtlpScope {
+  readonly name: string;
+  readonly version: string;
+  readonly schemaUrl: string;
+  readonly attributes: readonly Attribute[];
+}
+
+export interface ScopeMetrics {
+  readScope(): OtlpScope;
   readonly metrics: Iterable<OtlpMetric>;
 }
 
 /** Reads an ExportMetricsServiceRequest. Throws WIRE_CORRUPT, also later, while the metrics are read. */
 export function* readResources(request: Uint8Array): Generator<ResourceMetrics> {
   for (const resource of messagesOf(FieldReader.of(request), 1)) {
-    const metrics = resource.again();
+    const scopes = resource.again();
     const attributes: Attribute[] = [];
     for (const message of messagesOf(resource, 1)) attributes.push(...readResourceAttributes(message));
-    yield { attributes, metrics: readMetrics(metrics) };
+    yield { attributes, scopes: readScopes(scopes) };
   }
 }
 
@@ -94,12 +108,35 @@ function readResourceAttributes(resource: FieldReader): Attribute[] {
   return attributes ? readAttributes(attributes) : [];
 }
 
-function* readMetrics(resource: FieldReader): Generator<OtlpMetric> {
+function* readScopes(resource: FieldReader): Generator<ScopeMetrics> {
   for (const scope of messagesOf(resource, 2)) {
-    for (const message of messagesOf(scope, 2)) {
-      const metric = readMetric(message);
-      if (metric) yield metric;
+    const metrics = readMetrics(scope.again());
+    yield { readScope: () => readScope(scope), metrics };
+  }
+}
+
+function readScope(scopeMetrics: FieldReader): OtlpScope {
+  let [name, version, schemaUrl] = ['', '', ''];
+  let attributes: FieldReader | undefined;
+  for (const scope of messagesOf(scopeMetrics.again(), 1)) {
+    while (scope.next()) {
+      if (scope.field === 1) name = scope.text();
+      else if (scope.field === 2) version = scope.text();
+      else if (scope.field === 3) attributes = scope.span(attributes);
+      else scope.skip();
     }
+  }
+  while (scopeMetrics.next()) {
+    if (scopeMetrics.field === 3) schemaUrl = scopeMetrics.text();
+    else scopeMetrics.skip();
+  }
+  return { name, version, schemaUrl, attributes: attributes ? readAttributes(attributes) : [] };
+}
+
+function* readMetrics(scope: FieldReader): Generator<OtlpMetric> {
+  for (const message of messagesOf(scope, 2)) {
+    const metric = readMetric(message);
+    if (metric) yield metric;
   }
 }
 
@@ -174,7 +211,8 @@ function withExemplar(known: readonly OtlpExemplar[], reader: FieldReader): read
 export function readNumberPoint(reader: FieldReader): NumberPoint {
   let attributes: FieldReader | undefined;
   let exemplars = noExemplars;
-  let [startMs, timeMs, value, flags] = [0, 0, 0, 0];
+  // OTLP calls a point without a value invalid. It must not become a 0 that the sender never had.
+  let [startMs, timeMs, value, flags] = [0, 0, NaN, 0];
   while (reader.next()) {
     if (reader.field === 7) attributes = reader.span(attributes);
     else if (reader.field === 2) startMs = reader.milliseconds();
@@ -213,7 +251,7 @@ export function readHistogramPoint(reader: FieldReader): HistogramPoint {
 export function readExponentialPoint(reader: FieldReader): ExponentialPoint {
   let attributes: FieldReader | undefined;
   let exemplars = noExemplars;
-  let [startMs, timeMs, count, scale, zeroCount, flags] = [0, 0, 0, 0, 0, 0];
+  let [startMs, timeMs, count, scale, zeroCount, zeroThreshold, flags] = [0, 0, 0, 0, 0, 0, 0];
   let sum: number | undefined;
   let positive: DenseBuckets = { offset: 0, counts: [] };
   let negative = positive;
@@ -228,6 +266,7 @@ export function readExponentialPoint(reader: FieldReader): ExponentialPoint {
     else if (reader.field === 8) positive = readBuckets(reader.message());
     else if (reader.field === 9) negative = readBuckets(reader.message());
     else if (reader.field === 10) flags = reader.unsigned();
+    else if (reader.field === 14) zeroThreshold = reader.double();
     else if (reader.field === 11) exemplars = withExemplar(exemplars, reader);
     else reader.skip();
   }
@@ -240,6 +279,7 @@ export function readExponentialPoint(reader: FieldReader): ExponentialPoint {
     sum,
     scale,
     zeroCount,
+    zeroThreshold,
     positive,
     negative,
     exemplars,

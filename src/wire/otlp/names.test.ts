@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { labelName, metadataUnit, metricName, type MetricKind } from './names.ts';
-import { translationStrategies } from './settings.ts';
+import { translationStrategies, usualOtlpSettings } from './settings.ts';
 
 type Case =
   | readonly ['metric', name: string, unit: string, kind: MetricKind, expected: string | null]
@@ -32,7 +32,7 @@ test('other strategies keep names unchanged, or add no suffixes', () => {
     metricName('größe.total', 'By/s', 'counter', strategy),
     metricName('a.ratio', '1', 'gauge', strategy),
     metricName('..', '', 'sum', strategy),
-    labelName('k8s.pod', strategy),
+    labelName('k8s.pod', { ...usualOtlpSettings, translationStrategy: strategy }),
   ]);
   assert.deepEqual(names, [
     ['http_requests_total', 'gr_e_bytes_per_second_total', 'a_ratio', undefined, 'k8s_pod'],

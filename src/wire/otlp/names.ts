@@ -1,7 +1,7 @@
 // Translates names of OTLP by the rules of Prometheus's translator. By default, invalid characters become underscores,
 // and metrics get their unit and type as suffixes. test/golden/otlp/names.jsonl contains results of the original
 // translator.
-import { escapesNames, type TranslationStrategy } from './settings.ts';
+import { escapesNames, type TranslationStrategy, usualOtlpSettings } from './settings.ts';
 
 export type MetricKind = 'gauge' | 'counter' | 'sum' | 'histogram' | 'exponential histogram' | 'summary';
 
@@ -145,11 +145,12 @@ export function metadataUnit(unit: string): string {
 /** Undefined if no character of the name remains. */
 export function labelName(
   key: string,
-  strategy: TranslationStrategy = 'UnderscoreEscapingWithSuffixes',
+  { translationStrategy, omitsKeyPrefix, collapsesUnderscores } = usualOtlpSettings,
 ): string | undefined {
-  if (!escapesNames(strategy)) return key || undefined;
-  const name = key.replaceAll(/[^a-zA-Z0-9]/gu, '_');
-  if (/^_*$/.test(name) && name !== '_') return undefined;
-  if (/^[0-9]/.test(name)) return `key_${name}`;
-  return /^_(?!_)/.test(name) ? `key${name}` : name;
+  if (!escapesNames(translationStrategy)) return key || undefined;
+  // A reserved name keeps the two underscores at each end.
+  const [, end = '', inner = key] = /^(__)(.*)__$/s.exec(key) ?? [];
+  const escaped = end + inner.replaceAll(collapsesUnderscores ? /[^a-zA-Z0-9]+/gu : /[^a-zA-Z0-9]/gu, '_') + end;
+  const prefix = /^\d/.test(escaped) ? 'key_' : !omitsKeyPrefix && /^_(?!_)/.test(escaped) ? 'key' : '';
+  return /^_*$/.test(prefix + escaped) ? undefined : prefix + escaped;
 }

@@ -1,9 +1,10 @@
 // Labels for the series of data points: their attributes, and the job and instance of the resource.
-import { TimbalaError } from '../../base/index.ts';
+import { present, TimbalaError } from '../../base/index.ts';
 import { compareUtf8, metricNameLabel } from '../../model/index.ts';
 import type { Attribute } from './attributes.ts';
+import type { OtlpScope } from './messages.ts';
 import { labelName } from './names.ts';
-import type { OtlpSettings, TranslationStrategy } from './settings.ts';
+import type { OtlpSettings } from './settings.ts';
 
 /** The labels of a resource that all its series have. Empty if the resource does not define them. */
 export interface Target {
@@ -11,6 +12,8 @@ export interface Target {
   readonly instance: string;
   /** Names and values of additional labels, for series without a label of the same name. */
   readonly promoted: readonly (readonly [name: string, value: string])[];
+  /** Those of the scope, which replace labels of the same name. */
+  readonly ofScope: Target['promoted'];
 }
 
 const serviceName = 'service.name';
@@ -18,21 +21,32 @@ const serviceNamespace = 'service.namespace';
 const serviceInstance = 'service.instance.id';
 export const targetAttributes: readonly string[] = [serviceName, serviceNamespace, serviceInstance];
 
-export function targetOf(
-  attributes: readonly Attribute[],
-  { promotedAttributes, translationStrategy }: OtlpSettings,
-): Target {
+export function targetOf(attributes: readonly Attribute[], settings: OtlpSettings): Target {
+  const { promotedAttributes, unpromotedAttributes } = settings;
   const valueOf = (wanted: string): string | undefined => attributes.find(({ key }) => key === wanted)?.value;
   const name = valueOf(serviceName);
   const namespace = valueOf(serviceNamespace);
   const job = name === undefined || namespace === undefined ? name : `${namespace}/${name}`;
   const promoted = attributes
-    .filter(({ key }) => promotedAttributes.includes(key))
+    .filter(({ key }) =>
+      unpromotedAttributes ? !unpromotedAttributes.includes(key) : promotedAttributes.includes(key),
+    )
     .flatMap(({ key, value }) => {
-      const label = labelName(key, translationStrategy);
+      const label = labelName(key, settings);
       return label === undefined || value === '' ? [] : [[label, value] as const];
     });
-  return { job: job ?? '', instance: valueOf(serviceInstance) ?? '', promoted: [...new Map(promoted)] };
+  return { job: job ?? '', instance: valueOf(serviceInstance) ?? '', promoted: [...new Map(promoted)], ofScope: [] };
+}
+
+export function scopeLabelsOf(
+  { name, version, schemaUrl, attributes }: OtlpScope,
+  settings: OtlpSettings,
+): Target['ofScope'] {
+  if (name === '') return [];
+  const own = attributes.map(
+    ({ key, value }) => [present(labelName(`otel_scope_${key}`, settings), 'a name with letters'), value] as const,
+  );
+  return [...own, ['otel_scope_name', name], ['otel_scope_version', version], ['otel_scope_schema_url', schemaUrl]];
 }
 
 /**
@@ -41,12 +55,12 @@ export function targetOf(
  */
 export function translateLabels(
   attributes: readonly Attribute[],
-  { job, instance, promoted }: Target,
-  strategy: TranslationStrategy,
+  { job, instance, promoted, ofScope }: Target,
+  settings: OtlpSettings,
 ): Map<string, string> {
   const labels = new Map<string, string>();
   for (const { key, value } of attributes.toSorted((a, b) => compareUtf8(a.key, b.key))) {
-    const name = labelName(key, strategy);
+    const name = labelName(key, settings);
     if (name === undefined) {
       throw new TimbalaError('OTLP_NAME', `the attribute ${JSON.stringify(key)} has no letter or digit in its name`);
     }
@@ -56,6 +70,7 @@ export function translateLabels(
   for (const [name, value] of promoted) if (!labels.get(name)) labels.set(name, value);
   if (job !== '') labels.set('job', job);
   if (instance !== '') labels.set('instance', instance);
+  for (const [name, value] of ofScope) labels.set(name, value);
   // Each series gets a metric name of its own.
   labels.delete(metricNameLabel);
   return labels;

@@ -18,6 +18,16 @@ export interface OtlpSettings {
   readonly translationStrategy: TranslationStrategy;
   /** Attributes of resources that become labels of every series, and not only of `target_info`. */
   readonly promotedAttributes: readonly string[];
+  /** If defined, all attributes of resources are promoted, except these. */
+  readonly unpromotedAttributes?: readonly string[] | undefined;
+  /** Whether series get the name, version, schema URL and attributes of their scope as labels. */
+  readonly promotesScope?: boolean;
+  /** Whether histograms with explicit bounds become native histograms with custom buckets. */
+  readonly convertsHistograms?: boolean;
+  /** Whether an escaped label name that begins with one underscore goes without the prefix `key`. */
+  readonly omitsKeyPrefix?: boolean;
+  /** Whether underscores in a row become one in an escaped label name. */
+  readonly collapsesUnderscores?: boolean;
   /** Whether `target_info` also has the attributes that `job` and `instance` are made from. */
   readonly keepsIdentifyingAttributes: boolean;
   /** Whether sums and histograms with delta temporality are stored, with their values as they come. */

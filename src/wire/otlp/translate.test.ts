@@ -254,3 +254,11 @@ test('damaged requests are either refused or read', () => {
   );
   fc.assert(fc.property(fc.uint8Array(), read));
 });
+
+test('the null that JavaScript writes for NaN and the infinities never becomes 0', () => {
+  const summary = { dataPoints: [{ ...time, count: 0, sum: null, quantileValues: [{ quantile: 0.5, value: null }] }] };
+  const metrics = [gauge({ ...time, asDouble: null }), { name: 's', summary }];
+  const [ofGauge, sum, , quantile] = samplesOf(...metrics);
+  for (const sample of [ofGauge, sum, quantile]) assert.match(sample ?? '', /NaN/);
+  assert.deepEqual(samplesOf(gauge({ ...time, asDouble: null, asInt: '5' })), [`g{${target}} 5 @1000`]);
+});

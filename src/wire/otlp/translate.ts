@@ -1,12 +1,12 @@
 // Translates an OTLP metrics request to remote write 2.0, so that it can be stored like any other write. Names, labels
-// and series are the same as in Prometheus 3.16 with the same settings. Invalid data points and metrics are refused one
+// and series are the same as in Prometheus 3.17 with the same settings. Invalid data points and metrics are refused one
 // by one, and the rest is translated. Unlike in Prometheus, deltas of one series and millisecond are added up.
 import { errorText, hasCode, minuteMs } from '../../base/index.ts';
 import type { MetricMetadata } from '../../wasm/index.ts';
 import { type OtlpRefusalReason, otlpRefusalReasons } from '../otlp-answers.ts';
 import type { Attribute } from './attributes.ts';
 import { type NativePoint, sumOfHistograms, sumOfNative, sumOfNumbers } from './delta-sums.ts';
-import { nativeHistogramOf } from './exponential-histogram.ts';
+import { customHistogramOf, nativeHistogramOf } from './native-histograms.ts';
 import type { OtlpExemplar } from './exemplars.ts';
 import type { FieldReader } from '../field-reader.ts';
 import {
@@ -20,6 +20,7 @@ import {
   readNumberPoint,
   readResources,
   readSummaryPoint,
+  type ResourceMetrics,
   type SummaryPoint,
 } from './messages.ts';
 import type { LabelCache } from './label-cache.ts';
@@ -29,6 +30,7 @@ import { RepeatedDeltas } from './repeated-deltas.ts';
 import {
   pointLabels,
   type PointLabels,
+  scopeLabelsOf,
   type Target,
   targetAttributes,
   targetOf,
@@ -66,7 +68,7 @@ export function translateOtlp(request: Uint8Array, bytesMax: number, labels: Lab
   const deltas = new RepeatedDeltas(bytesMax);
   const translate = (): OtlpTranslation => {
     const translator = new Translator(new SeriesWriter(bytesMax), labels, deltas);
-    for (const { attributes, metrics } of readResources(request)) translator.addResource(attributes, metrics);
+    for (const resource of readResources(request)) translator.addResource(resource);
     return translator.finish();
   };
   // No variable keeps the bodies of the first translation in memory during the second.
@@ -79,7 +81,7 @@ class Translator {
   readonly #labels: LabelCache;
   readonly #deltas: RepeatedDeltas;
   readonly #refusals = new Map<OtlpRefusalReason, { text: string; pointsCount: number }>();
-  #target: Target = { job: '', instance: '', promoted: [] };
+  #target: Target = { job: '', instance: '', promoted: [], ofScope: [] };
   /** The earliest data point of the resource. */
   #earliestMs = Number.POSITIVE_INFINITY;
   #latestMs = Number.NEGATIVE_INFINITY;
@@ -91,11 +93,15 @@ class Translator {
     this.#deltas = deltas;
   }
 
-  addResource(attributes: readonly Attribute[], metrics: Iterable<OtlpMetric>): void {
-    this.#target = targetOf(attributes, this.#labels.settings);
+  addResource({ attributes, scopes }: ResourceMetrics): void {
+    const { settings } = this.#labels;
+    this.#target = targetOf(attributes, settings);
     this.#earliestMs = Number.POSITIVE_INFINITY;
     this.#latestMs = Number.NEGATIVE_INFINITY;
-    for (const metric of metrics) this.#addMetric(metric);
+    for (const { readScope, metrics } of scopes) {
+      if (settings.promotesScope) this.#target = { ...this.#target, ofScope: scopeLabelsOf(readScope(), settings) };
+      for (const metric of metrics) this.#addMetric(metric);
+    }
     this.#addTargetInfo(attributes);
   }
 
@@ -170,6 +176,18 @@ class Translator {
     };
     switch (kind) {
       case 'histogram':
+        if (this.#labels.settings.convertsHistograms) {
+          const withNative = (point: HistogramPoint) => ({
+            ...point,
+            histogram: point.hasValue ? customHistogramOf(point, isDelta) : undefined,
+          });
+          return adder(
+            kind,
+            (reader) => withNative(readHistogramPoint(reader)),
+            (points) => withNative(sumOfHistograms(points)),
+            (point) => this.#addNative(name, point),
+          );
+        }
         return adder(kind, readHistogramPoint, sumOfHistograms, (point) => this.#addHistogram(name, point));
       case 'exponential histogram':
         return adder(
@@ -236,12 +254,13 @@ class Translator {
   /** Adds `target_info`, which holds the other attributes of the resource, for the time of its data points. */
   #addTargetInfo(attributes: readonly Attribute[]): void {
     // Here, an attribute without a valid label name can be left out. In other series, this could make two series equal.
-    const { translationStrategy, keepsIdentifyingAttributes } = this.#labels.settings;
-    const named = attributes.filter(({ key }) => labelName(key, translationStrategy) !== undefined);
-    const others = named.filter(({ key }) => !targetAttributes.includes(key));
-    if (others.length === 0 || this.#latestMs < this.#earliestMs) return;
-    const shown = keepsIdentifyingAttributes ? named : others;
-    const labels = translateLabels(shown, { ...this.#target, promoted: [] }, translationStrategy);
+    const { settings } = this.#labels;
+    const named = attributes.filter(({ key }) => labelName(key, settings) !== undefined);
+    const shown = settings.keepsIdentifyingAttributes
+      ? named
+      : named.filter(({ key }) => !targetAttributes.includes(key));
+    if (shown.length === 0 || this.#latestMs < this.#earliestMs) return;
+    const labels = translateLabels(shown, { ...this.#target, promoted: [], ofScope: [] }, settings);
     if (!labels.get('job') && !labels.get('instance')) return;
     this.#series.setMetric(targetInfo);
     this.#series.setPoint(pointLabels(labels), 0);
