@@ -84,7 +84,7 @@ install_for_full() {
   install_from_pypi moto_server 'moto[server]==5.2.1'
 
   # The comparisons want a Prometheus of today, which the distribution does not have.
-  # Its version is behind that of the scripts, because 3.17 needs Go 1.26.10. Tests leave out what has changed since (isBefore317).
+  # Its version is behind that of the scripts, because 3.17 needs Go 1.26.10.
   compile_peer prometheus v0.316.0 github.com/prometheus/prometheus/cmd prometheus promtool
   compile_peer victoriametrics v1.151.0 github.com/VictoriaMetrics/VictoriaMetrics/app vmagent victoria-metrics
 }

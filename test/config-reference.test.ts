@@ -33,7 +33,7 @@ function settingsOf(yaml: string) {
   // The groups of the Operator have a default offset of their own.
   const { generatedOffsetMs: _, ...global } = parseGlobal(read.rules.global ?? '', 'global');
   const limits = parseLimits(read.limits ?? '', 'limits');
-  return { global, limits, jobs, alerting, backup, bucket, ignored, forward: read.forward.entries };
+  return { global, limits, jobs, alerting, backup, bucket, ignored, otlp: read.otlp, forward: read.forward.entries };
 }
 
 type Path = readonly (string | number)[];
@@ -130,7 +130,7 @@ test('the reference has each default of the code, and says which keys are requir
 });
 
 test('each section says when a change takes effect, and what follows from its removal', () => {
-  const read = ['global', 'scrape_configs', 'rule_files', 'alerting'];
+  const read = ['global', 'scrape_configs', 'rule_files', 'alerting', 'otlp'];
   const own = fileKeys.find(({ name }) => name === 'timbala')?.below.map(({ name }) => `timbala.${name}`) ?? [];
   for (const heading of [...read, ...own]) {
     const text = referenceText.split(/^## /m).find((each) => each.startsWith(`${heading}\n`));

@@ -67,6 +67,7 @@ const tables: readonly (readonly [heading: string, keys: Keys])[] = [
   ['ec2_sd_configs', keysOf(discoveries.ec2_sd_configs)],
   ['remote_write', remoteWriteShape.shape],
   ['timbala.forward', keysOf(forwardShape)],
+  ['otlp', keysOf(keysAt('top')['otlp'] ?? z.never())],
   ['alerting', alertingSection.shape],
   ['An Alertmanager', keysOf(alertingSection.shape.alertmanagers)],
   ['timbala.backup', keysOf(timbalaKeys['backup'] ?? z.never())],

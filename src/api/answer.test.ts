@@ -54,6 +54,7 @@ function testContext(queryable = upAndTotal()): QueryContext {
     view: {
       tenants: ['default'],
       ...seriesView(stored, { replicaLabels: new ReplicaLabels() }),
+      lacks: () => [],
       tsdbStatus: async () => tsdbStatus,
       metadataOf: async () => [],
       ruleReports: async () => ({ reports: [], warnings: [] }),

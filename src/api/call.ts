@@ -57,6 +57,8 @@ export interface GatheredReports {
 export interface ApiView extends SeriesView {
   /** Series and metadata are only theirs. The reports and figures below are those of all tenants. */
   readonly tenants: Tenants;
+  /** Those of the warnings that tell of samples which are known to be missing. */
+  lacks(): readonly string[];
   /** Metadata that this node has received for these metric families. */
   metadataOf(metrics: readonly string[]): Promise<MetadataPage['entries']>;
   ruleReports(): Promise<GatheredReports>;
@@ -129,18 +131,34 @@ export function optionalTimeParameter(
   }
 }
 
-/**
- * Warnings about samples that may be missing. If the call demands a complete answer (`partial_response=false`), this
- * throws `unavailable` instead.
- */
-export function completeness({ view }: QueryContext, { parameters }: ApiCall): readonly string[] {
+/** A program acts on these answers, and many clients drop their warnings. A list of names is still of use if some are missing. */
+const endpointsOfSamples: readonly QueryEndpoint[] = [
+  'query',
+  'query_range',
+  'query_exemplars',
+  'federate',
+  'remote_read',
+];
+
+/** Why the answer must not be sent. Undefined if it may be. */
+export function incompleteness({ view }: QueryContext, { parameters, endpoint }: ApiCall): string | undefined {
   const text = parameters.get('partial_response');
   if (!['', 'true', 'false'].includes(text)) {
     throw invalidParameter('partial_response', `cannot parse ${JSON.stringify(text)}: "true" or "false" is expected`);
   }
-  const warnings = view.warnings();
-  if (text === 'false' && warnings.length > 0) {
-    throw new ApiError('unavailable', `READ_INCOMPLETE: ${warnings.join('; ')}`);
-  }
-  return warnings;
+  if (text === 'false') return view.warnings().join('; ') || undefined;
+  if (text === 'true' || !endpointsOfSamples.includes(endpoint) || view.lacks().length === 0) return undefined;
+  const remedy =
+    'The Status page says how to get them back, or how to give them up. With partial_response=true, you get the rest';
+  return `${view.warnings().join('; ')}. ${remedy}`;
+}
+
+/**
+ * Warnings about samples that may be missing. This throws `unavailable` instead if they are known to be missing, or if the call says
+ * `partial_response=false`.
+ */
+export function completeness(context: QueryContext, call: ApiCall): readonly string[] {
+  const reason = incompleteness(context, call);
+  if (reason) throw new ApiError('unavailable', `READ_INCOMPLETE: ${reason}`);
+  return context.view.warnings();
 }

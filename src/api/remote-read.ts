@@ -17,7 +17,7 @@ import {
   wrapSnappy,
 } from '../wire/index.ts';
 import type { QueryControl, SelectRequest } from '../promql/index.ts';
-import { type AnswerChunks, type ApiCall, completeness, type QueryContext } from './call.ts';
+import { type AnswerChunks, type ApiCall, completeness, incompleteness, type QueryContext } from './call.ts';
 import { ApiError } from './errors.ts';
 import { streamChunks } from './streamed-read.ts';
 
@@ -80,22 +80,22 @@ export async function answerRemoteRead(context: QueryContext, call: ApiCall): Pr
   const chunks = isLazy
     ? endOnlyIfWhole(streamChunks(await context.view.select(requests, control), requests, control), context, call)
     : await answerSamples(context, requests, control);
-  // The format has no place for warnings, but the client may demand a complete answer.
+  // The format has no place for warnings.
   completeness(context, call);
   return { chunks, headers: headersByType[answerType], isLazy };
 }
 
 /**
- * Damage is found only while reading. A client that demands a complete answer must not get one with a regular end then.
+ * Damage is found only while reading. An answer that must not be sent then gets no regular end.
  */
 function* endOnlyIfWhole(
   chunks: AnswerChunks,
-  { view }: QueryContext,
-  { parameters }: ApiCall,
+  context: QueryContext,
+  call: ApiCall,
 ): Generator<Uint8Array<ArrayBuffer>> {
   yield* chunks;
-  const warnings = parameters.get('partial_response') === 'false' ? view.warnings() : [];
-  if (warnings.length > 0) throw new TimbalaError('READ_INCOMPLETE', warnings.join('; '));
+  const reason = incompleteness(context, call);
+  if (reason) throw new TimbalaError('READ_INCOMPLETE', reason);
 }
 
 async function answerSamples(

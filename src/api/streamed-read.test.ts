@@ -40,7 +40,7 @@ async function answerTo(
 ) {
   const texts = await textsOf(message, queryText);
   const view = seriesView(queryable, { replicaLabels: new ReplicaLabels() });
-  return answerCall({ view } as QueryContext, {
+  return answerCall({ view: { ...view, lacks: view.warnings } } as QueryContext, {
     endpoint: 'remote_read',
     parameters: new Parameters(...texts),
     labelName: '',
@@ -183,14 +183,18 @@ test('an error in the middle cuts the answer off, so that it does not look compl
   assert.ok(sentBytes > 1024 * 1024);
 });
 
-test('if the answer must be complete, damage found while reading cuts it off', async () => {
+test('unless a partial answer is asked for, damage found while reading cuts it off', async () => {
   const warnings: string[] = [];
   const damaged = { labels: Labels.of({ __name__: 'd' }), read: () => void warnings.push('part 7 is damaged') };
-  const queryable = { select: async () => [{ series: [damaged] }], warnings: () => warnings } as unknown as Queryable;
+  const queryable = {
+    select: async () => [{ series: [damaged] }],
+
+    warnings: () => warnings,
+  } as unknown as Queryable;
   const query = { startMs: 0, endMs: 1, matchers: [] };
-  assert.deepEqual([...(await ask(queryable, [query])).chunks], []);
+  assert.deepEqual([...(await ask(queryable, [query], undefined, 'partial_response=true')).chunks], []);
   warnings.length = 0;
-  const { chunks } = await ask(queryable, [query], undefined, 'partial_response=false');
+  const { chunks } = await ask(queryable, [query]);
   assert.throws(() => [...chunks], /READ_INCOMPLETE: part 7 is damaged/);
 });
 

@@ -10,10 +10,12 @@ import {
   decodeDocuments,
   encodeDocuments,
   type LeftOutReason,
+  isFactName,
   limitsName,
   planRestore,
   tenantOfName,
   tokenOfName,
+  withImpliedFacts,
 } from '../documents/index.ts';
 import { tokenRows } from './access.ts';
 import { askApi } from './ask-api.ts';
@@ -83,7 +85,9 @@ export async function restoreDocuments(
   const isWhole = isOfAllSamples(command);
   // Selectors and times are also the way around a damaged object. It must not fail a restore that does not need it.
   const all = await documentsOf(origin).catch((error: unknown) => (isWhole ? Promise.reject(error) : []));
-  const saved = all.filter(isSetting).filter(({ name }) => !tenant || (tenantOfName(name) ?? tenant) === tenant);
+  const saved = withImpliedFacts(all)
+    .filter(isSetting)
+    .filter(({ name }) => !tenant || (tenantOfName(name) ?? tenant) === tenant);
   if (saved.length === 0) return;
   const plan = planRestore(saved, await documentsOf(destination));
   const unchosen = (name: string): string | undefined => {
@@ -93,7 +97,7 @@ export async function restoreDocuments(
   const leftOut = new Map(plan.leftOut.map(({ name, reason }) => [name, unchosen(name) ?? reasonTexts[reason]]));
   for (const { name, text } of plan.added) {
     const why = unchosen(name);
-    if (why !== undefined && text !== '') leftOut.set(name, why);
+    if (why !== undefined && text !== '' && !isFactName(name)) leftOut.set(name, why);
   }
   // Before the rules, whose results would make the store look used if the command had to be run again.
   const limits = leftOut.get(limitsName) === reasonTexts.limits && saved.find(({ name }) => name === limitsName);

@@ -68,7 +68,7 @@ const actions = {
     about: 'Needs no node. The keys of the file show which of the two it is.',
     options: {
       scrape: ['on|off', 'on: also checks scrape_configs, as a node with --scrape=on does'],
-      'evaluation-interval': ['TIME', "the node's flag of this name, for the check of subqueries"],
+      'evaluation-interval': ['TIME', 'has no effect; subqueries take their step from the file'],
     },
   },
   'config list': {

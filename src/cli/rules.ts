@@ -2,29 +2,21 @@
 import { loadWebConfig } from '../access/index.ts';
 import { dirname, resolve } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
-import { beside, errorMessage, minuteMs, TimbalaError } from '../base/index.ts';
+import { beside, errorMessage, TimbalaError } from '../base/index.ts';
 import { type DocumentChange, groupOfName, limitsName } from '../documents/index.ts';
 import { parseLimits } from '../limits/index.ts';
 import { compileRegex, defaultTenant, Labels } from '../model/index.ts';
 import { findFiles, operatorFiles, readTextSync, settingChecks } from '../node/index.ts';
 import { changeOf, documentsOfFiles, groupsOfFile, parseRuleFile } from '../rules/index.ts';
 import { runUnitTests } from '../rules/unit/index.ts';
-import {
-  environmentName,
-  type GeneratedSettings,
-  loadGenerated,
-  loadNodeFile,
-  lostLabelProblems,
-  type NodeFile,
-  parseDurationMs,
-} from '../server/index.ts';
+import { loadGenerated, loadNodeFile, lostLabelProblems, type NodeFile } from '../server/index.ts';
 import { askApi } from './ask-api.ts';
 import { changeDocuments } from './change-documents.ts';
 import type { ConfirmPorts } from './confirm.ts';
 import { confirmRetention } from './confirm-retention.ts';
 import { count, type ProgressPorts } from './progress.ts';
 import type { RuleAction, RuleCommand } from './rule-arguments.ts';
-import { labelHazards, offsetNote, type PlacedGroup, stepNote } from './rule-notes.ts';
+import { labelHazards, type PlacedGroup } from './rule-notes.ts';
 import { backfill } from './rules-backfill.ts';
 import { tableRows } from './table.ts';
 import { tenantNode, tenantsAt } from './tenant-node.ts';
@@ -52,11 +44,8 @@ async function check({ words }: RuleCommand, { print, tell }: Ports): Promise<vo
     throw new TimbalaError('RULES_INVALID', `${wrongCount} of ${count(words.length, 'file')} can't be used`);
 }
 
-async function checkGenerated(
-  { operator, scraping }: NodeFile['settings'],
-  { print, tell }: Ports,
-): Promise<GeneratedSettings | undefined> {
-  if (!operator) return undefined;
+async function checkGenerated({ operator, scraping }: NodeFile['settings'], { print, tell }: Ports): Promise<void> {
+  if (!operator) return;
   const { GeneratedFolder, generatedParser: parser } = await loadGenerated();
   const reader = new GeneratedFolder(operator, { parser, files: operatorFiles, checkTls: settingChecks.checkTls });
   const generated = await reader.read(operatorFiles);
@@ -68,16 +57,6 @@ async function checkGenerated(
     tell(`${what} ${remedy}\n`);
   if (rejected.length > 0)
     throw new TimbalaError('CONFIG_FILE', rejected.map(({ problem }) => problem.what).join('\n'));
-  return generated;
-}
-
-/** Undefined if neither the flag nor its variable is set. */
-function givenStepMs(options: RuleCommand['options']): number | undefined {
-  const name = 'evaluation-interval';
-  const text = options.one(name) ?? operatorFiles.variable(environmentName(name));
-  const stepMs = parseDurationMs(text ?? '');
-  if (text && !stepMs) throw new TimbalaError('COMMAND_INVALID', `--${name}=${text}; expected a time such as 15s`);
-  return text ? stepMs : undefined;
 }
 
 /** Returns false if it is not a file for --web-config-file. */
@@ -141,9 +120,7 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
       );
   }
   for (const hazard of labelHazards(groups, settings)) ports.tell(`External labels can break a rule: ${hazard}.\n`);
-  const generated = await checkGenerated(settings, ports);
-  const stepMs = givenStepMs(options) ?? (generated?.intervals.evaluation_interval || minuteMs);
-  for (const line of [...offsetNote(groups, settings), ...stepNote(groups, settings, stepMs)]) ports.print(`${line}\n`);
+  await checkGenerated(settings, ports);
 }
 
 async function test({ words, options }: RuleCommand, { print, clock }: Ports): Promise<void> {

@@ -12,6 +12,10 @@ export const since = {
   versionInCommands: 27,
   /** Members accept the tokens that are cluster documents. */
   storedTokens: 27,
+  /** Defaults follow from the facts among the documents. Before, rules wait for pushes, and scraped series get external labels. */
+  defaultsFromFacts: 27,
+  /** The state of rules names a group by `rule_namespace` and `rule_group`. */
+  ruleGroupLabels: 27,
 } as const;
 
 /** The header in which a command tells its version. */

@@ -1,5 +1,6 @@
 // Keeps the recovery of a group (failover/recovery.ts), and evaluates the slots that it owes: one at a time, oldest first, and only when
 // the runner has no slot due. It evaluates only recording rules, because an alert for the past could fire again after it has resolved.
+// It leaves out those that read their own results: a running total has gone on from before the gap, and would fall at its end.
 import { assert } from '../base/index.ts';
 import type { ResultOrder } from './contracts.ts';
 import { type Rule, type RuleGroup, slotsOf } from './definitions.ts';
@@ -20,7 +21,7 @@ import type { OwnerTurn } from './failover/turns.ts';
 import type { OpenSeries } from './open-series.ts';
 import { type EvaluationPorts, withOrder } from './ports.ts';
 import { readProgress, writeProgress } from './progress.ts';
-import { sourcesDelayMs, sourcesOf } from './sources.ts';
+import { circularAmong, othersOf, sourcesDelayMs, sourcesOf } from './sources.ts';
 import { lookBackMs } from './stored-state.ts';
 
 /** What evaluates the owed slots of one version of a group. */
@@ -151,7 +152,8 @@ export class CatchUp {
   }
 
   #recorderOf(group: RuleGroup): BacklogRecorder {
-    const rules = group.rules.filter(isRecording);
+    const isCircular = circularAmong([group, ...othersOf(group, this.#allGroups())]);
+    const rules = group.rules.filter((rule) => rule.kind === 'recording' && !isCircular(rule));
     const sources = sourcesOf({ ...group, rules }, this.#allGroups());
     const ports = withOrder(this.#ports, () => ({ group: keyOf(group), kind: 'owed' }));
     return { group, rules, sources, evaluator: new GroupEvaluator(ports) };

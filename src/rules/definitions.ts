@@ -7,6 +7,9 @@ import type { AlertTemplate } from './template/index.ts';
 
 export const { alertsName, forStateName, slotName, completionName, sinceName } = ruleSeriesNames;
 
+/** The labels that name a group in these series and in metrics. Dashboards would take `namespace` and `group` for those of targets. */
+export const groupLabelNames = { namespace: 'rule_namespace', group: 'rule_group' } as const;
+
 interface RuleBase {
   /** Stays the same if the expression, a duration or an annotation changes. So the alerts of a rule survive such a change. */
   readonly id: string;
@@ -37,6 +40,8 @@ export type Rule = RecordingRule | AlertingRule;
 export interface GlobalSettings {
   readonly intervalMs: number;
   readonly queryOffsetMs: number;
+  /** True if nobody has set that offset. */
+  readonly hasUsualOffset?: boolean;
   /** Takes the place of that offset for the groups of the Prometheus Operator. */
   readonly generatedOffsetMs: number;
   readonly externalLabels: Labels;
@@ -61,15 +66,17 @@ export interface RuleGroup
   readonly externalUrl: string;
 }
 
-export const withGlobal = (definition: GroupDefinition, global: GlobalSettings, externalUrl: string): RuleGroup => ({
-  ...definition,
-  externalUrl,
-  intervalMs: definition.intervalMs ?? global.intervalMs,
-  queryOffsetMs:
-    definition.queryOffsetMs ??
-    (generatedFileOf(groupDocumentName(definition)) ? global.generatedOffsetMs : global.queryOffsetMs),
-  externalLabels: global.externalLabels,
-});
+export function withGlobal(definition: GroupDefinition, global: GlobalSettings, externalUrl: string): RuleGroup {
+  const isGenerated = generatedFileOf(groupDocumentName(definition)) !== undefined;
+  return {
+    ...definition,
+    externalUrl,
+    intervalMs: definition.intervalMs ?? global.intervalMs,
+    queryOffsetMs: definition.queryOffsetMs ?? (isGenerated ? global.generatedOffsetMs : global.queryOffsetMs),
+    hasUsualOffset: definition.queryOffsetMs === undefined && !isGenerated && global.hasUsualOffset === true,
+    externalLabels: global.externalLabels,
+  };
+}
 
 const hashes = new WeakMap<GroupPlace, number>();
 

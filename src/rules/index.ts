@@ -5,6 +5,7 @@ export type * from './contracts.ts';
 export {
   type GroupDefinition,
   completionName,
+  groupLabelNames,
   partitionOf,
   type RuleGroup,
   sinceName,

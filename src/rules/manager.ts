@@ -41,6 +41,7 @@ export class RuleManager {
     externalUrl: string,
     addedNames = new Set<string>(),
     moreLabels = Labels.empty,
+    hasShortOffset = false,
   ): void {
     const mistakes: string[] = [];
     const attempt = <Result>(tenant: string, read: () => Result): Result | undefined => {
@@ -57,7 +58,7 @@ export class RuleManager {
       }
     };
     const globalText = documents.find(({ name }) => name === globalName)?.text ?? '';
-    this.#global = attempt(defaultTenant, () => parseGlobal(globalText, globalName)) ?? this.#global;
+    this.#global = attempt(defaultTenant, () => parseGlobal(globalText, globalName, hasShortOffset)) ?? this.#global;
     const ofDefault = {
       ...this.#global,
       externalLabels: Labels.of([...moreLabels.entries(), ...this.#global.externalLabels.entries()]),

@@ -29,6 +29,9 @@ export function recorded(rule: RecordingRule, limit: number, found: readonly Rul
   return hasEqualLabels(samples) ? equalLabels('rule') : (overLimit(limit, samples.length, 'series') ?? samples);
 }
 
+/** An alert has no name, type or unit of a metric. */
+const withoutSchema = [metricNameLabel, '__type__', '__unit__'].map((name) => [name, ''] as const);
+
 /** After this time, templates let other rules run. */
 const turnMs = 20;
 /** For all templates of a rule at one slot, as for a query. */
@@ -67,7 +70,7 @@ export async function sighted(
   const seen: Sighting[] = [];
   for (const sample of found) {
     const own = await expansion.expand(rule.labelTemplates, sample);
-    const labels = Labels.of([...sample.labels.entries(), [metricNameLabel, ''], ...own, ['alertname', rule.name]]);
+    const labels = Labels.of([...sample.labels.entries(), ...own, ...withoutSchema, ['alertname', rule.name]]);
     const annotations = await expansion.expand(rule.annotationTemplates, sample);
     const sighting = { labels, annotations, value: sample.value };
     seen.push(sighting);

@@ -34,6 +34,7 @@ const labels = namedTexts.refine(
   `${metricNameLabel} can't be set here`,
 );
 
+const metricTypes = 'counter gauge histogram gaugehistogram summary info stateset unknown'.split(' ');
 const ruleShape = section({
   record: text,
   alert: text,
@@ -42,6 +43,12 @@ const ruleShape = section({
   keep_firing_for: duration.default(0),
   labels,
   annotations: namedTexts,
+  /** It is not stored, as in Prometheus without a feature flag. */
+  metadata: section({
+    help: text,
+    unit: text,
+    type: text.pipe(z.enum(['', ...metricTypes], `expected ${metricTypes.join(', ')}`)),
+  }).optional(),
 });
 const groupShape = section({
   name: text,
@@ -239,6 +246,7 @@ function ruleOf(given: z.output<typeof ruleShape>, id: string, all: TextPairs, r
     expression.includes('info(') || [...all, ...annotations].some(([, value]) => /\{\{[^]*\bquery\b/.test(value));
   const selectors = readsMore ? [[]] : selectorsOf(parsed).map(({ matchers }) => matchers);
   const base = { id, name: record || alert, expression, labels: all, selectors };
+  if (record === '' && given.metadata) refuse('only a recording rule can have this', 'metadata');
   if (record !== '') {
     const unfit = { for: given.for, keep_firing_for: given.keep_firing_for, annotations: annotations.length };
     for (const [field, value] of Object.entries(unfit)) if (value > 0) refuse('only an alert can have this', field);

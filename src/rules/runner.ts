@@ -3,7 +3,7 @@
 //
 // A step that fails is tried again a turn later. If it has met a bug, the runner first forgets what it has concluded, and reads it from
 // the stored progress again, as after a start of the node. Other groups go on.
-import { assert, errorMessage, isBug, present, reportIfBug } from '../base/index.ts';
+import { assert, errorMessage, isBug, minuteMs, present, reportIfBug } from '../base/index.ts';
 import type { Timer } from '../ports/index.ts';
 import { CatchUp } from './catch-up.ts';
 import type { RuleSample } from './contracts.ts';
@@ -54,6 +54,9 @@ interface ScheduledGroup extends GroupSlots {
   readonly group: RuleGroup;
 }
 
+/** A larger change of the query offset takes effect at once, because alerts would expire while the group waits. */
+const bridgedShiftMsMax = minuteMs;
+
 const scheduled = (group: RuleGroup): ScheduledGroup => ({
   group,
   intervalMs: group.intervalMs,
@@ -76,6 +79,8 @@ export class GroupRunner {
   #position = unknownPosition;
   /** The last reading, if it has shown another owner's claim. */
   #awaited: { readonly view: ProgressView; readonly readMs: number } | undefined;
+  /** The last slot before the query offset has changed, and the time of its samples. */
+  #beforeShift: { readonly slotMs: number; readonly timeMs: number } | undefined;
   /** Resolves when no step is under way. */
   #stepEnded: Promise<void>;
   #nextStep: Timer | 'stopped' | undefined;
@@ -121,6 +126,11 @@ export class GroupRunner {
   /** Applies from the next step on. */
   update(group: RuleGroup): void {
     const before = this.group;
+    const shiftMs = Math.abs(group.queryOffsetMs - before.queryOffsetMs);
+    const slotMs = this.#currentSlotMs;
+    if (shiftMs > 0 && this.#beforeShift?.slotMs !== slotMs) {
+      this.#beforeShift = shiftMs <= bridgedShiftMsMax ? { slotMs, timeMs: slotMs - before.queryOffsetMs } : undefined;
+    }
     this.#scheduled = scheduled(group);
     if (group.rules !== before.rules) this.#catchUp.noteChange(before, group);
     if (group.intervalMs === before.intervalMs) return;
@@ -318,7 +328,7 @@ export class GroupRunner {
     if (terms.isRecovering) this.#catchUp.noteOwnEarlySlot(slotMs);
     const isSent = await (phase === 'hold'
       ? this.evaluator.sendAgain(group, terms)
-      : this.evaluator.evaluate(group, terms));
+      : this.#evaluateRules(group, terms));
     // In a cluster, a write that is cut off may leave any of its samples, and a slot that is done must have its completions.
     const ownersCount = turn.areDead.length;
     if (ownersCount > 1 && unhurried.length > 0) await storage.append(unhurried.splice(0));
@@ -328,6 +338,22 @@ export class GroupRunner {
     const entry = { stage: finalStage(turn, phase, isSent), rank: turn.rank, durationMs };
     await writeProgress(storage, group, slotMs, entry, unhurried);
     return { slotMs, durationMs };
+  }
+
+  /** After a change of the query offset, this repeats no time that has its results, and leaves out none. */
+  async #evaluateRules(group: RuleGroup, terms: SlotTerms): Promise<boolean> {
+    const [shift, { slotMs }] = [this.#beforeShift, terms];
+    if (slotMs === shift?.slotMs)
+      return this.evaluator.evaluate({ ...group, queryOffsetMs: slotMs - shift.timeMs }, terms);
+    if (shift && slotMs > shift.slotMs) {
+      const timeMs = slotMs - group.queryOffsetMs;
+      if (timeMs <= shift.timeMs) return true;
+      const isFirst = slotMs === shift.slotMs + group.intervalMs;
+      const untilMs = isFirst ? timeMs : -Infinity;
+      for (let leftOutMs = shift.timeMs + group.intervalMs; leftOutMs < untilMs; leftOutMs += group.intervalMs)
+        await this.evaluator.evaluate({ ...group, queryOffsetMs: slotMs - leftOutMs }, terms);
+    }
+    return this.evaluator.evaluate(group, terms);
   }
 
   /** Alertmanager gets one turn to answer, because then the next owner can try. */

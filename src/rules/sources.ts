@@ -1,6 +1,7 @@
 // The *sources* of a group are the other groups of its tenant whose recorded series it may read. After an outage it must come after them.
 import { metricNameLabel } from '../model/index.ts';
-import { recordedNamesOf, type RuleGroup } from './definitions.ts';
+import { circleOf } from './backfill/sources.ts';
+import { recordedNamesOf, type RecordingRule, type RuleGroup } from './definitions.ts';
 
 /** The groups of `others` whose results one of `readers` may read. */
 function readBy(readers: readonly RuleGroup[], others: readonly RuleGroup[]): RuleGroup[] {
@@ -19,6 +20,14 @@ export const othersOf = ({ tenant, namespace, group }: RuleGroup, all: readonly 
 
 export const sourcesOf = (group: RuleGroup, all: readonly RuleGroup[]): RuleGroup[] =>
   readBy([group], othersOf(group, all));
+
+/** Tells whether a rule of these groups reads its own results, also through other rules. */
+export function circularAmong(groups: readonly RuleGroup[]): (rule: RecordingRule) => boolean {
+  const all = groups.flatMap((group) =>
+    group.rules.flatMap((rule) => (rule.kind === 'recording' ? { group, rule } : [])),
+  );
+  return (rule) => circleOf(rule, all).length > 0;
+}
 
 /** If all groups begin at once: how long it takes until this one's sources, and theirs, have given results that it can read. */
 export function sourcesDelayMs(group: RuleGroup, all: readonly RuleGroup[]): number {

@@ -3,12 +3,20 @@
 // Each success of a rule leaves a *completion*: a sample that is written after its results are durable. So all results at the time of a
 // completion are stored. A failure leaves nothing, and the state stays that of the completion before.
 import { hourMs } from '../base/index.ts';
-import { Labels, metricNameLabel } from '../model/index.ts';
+import { Labels, LabelsSet, metricNameLabel } from '../model/index.ts';
 import { type Alert, type Alerts, ruleIdLabel, samplesOf, type Sighting, storedAlerts, storedIdsOf } from './alerts.ts';
 import type { RuleSample, RuleStorage } from './contracts.ts';
-import { type AlertingRule, completionName, type Rule, type RuleGroup, sinceName } from './definitions.ts';
+import {
+  type AlertingRule,
+  completionName,
+  groupLabelNames,
+  type RecordingRule,
+  type Rule,
+  type RuleGroup,
+  sinceName,
+} from './definitions.ts';
 import type { EvaluationPorts } from './ports.ts';
-import { sighted } from './results.ts';
+import { recorded, sighted } from './results.ts';
 
 /** What a rule has done at its last success. */
 export interface RuleState {
@@ -22,7 +30,7 @@ export interface RuleState {
 export const noState: RuleState = { timeMs: Number.NEGATIVE_INFINITY, outputs: [], alerts: new Map() };
 
 export const labelsOfGroup = (name: string, { namespace, group }: RuleGroup): Labels =>
-  Labels.of({ [metricNameLabel]: name, namespace, group });
+  Labels.of({ [metricNameLabel]: name, [groupLabelNames.namespace]: namespace, [groupLabelNames.group]: group });
 
 export const completionOf = (group: RuleGroup, id: string, timeMs: number, resultsCount: number): RuleSample => ({
   labels: labelsOfGroup(completionName, group).with(ruleIdLabel, id),
@@ -75,7 +83,7 @@ export async function statesBefore(
   for (const [index, rule] of unsure.entries()) {
     const completion = completions[index];
     if (!completion || completion.timeMs <= (states.get(rule.id) ?? noState).timeMs) continue;
-    states.set(rule.id, completion.value === 0 ? noState : await stateAt(group, rule, completion.timeMs, ports));
+    states.set(rule.id, completion.value === 0 ? noState : await stateAt(group, rule, completion, ports));
   }
   return states;
 }
@@ -94,9 +102,38 @@ export async function seriesAt(
   return samplesOf(rule, alerts, timeMs, slotMs);
 }
 
-async function stateAt(group: RuleGroup, rule: Rule, timeMs: number, ports: EvaluationPorts): Promise<RuleState> {
+/**
+ * Other rules may record under the same name, and then more series are stored than the completion counts. Only the expression tells
+ * which are this rule's. A series that it no longer gives gets no stale marker, and ends with the look-back of queries.
+ */
+async function ownAmong(
+  stored: readonly RuleSample[],
+  group: RuleGroup,
+  rule: RecordingRule,
+  { timeMs, value: count }: RuleSample,
+  ports: EvaluationPorts,
+): Promise<Labels[]> {
+  const all = stored.map(({ labels }) => labels);
+  if (all.length <= count) return all;
+  const [result] = await ports.storage.query([
+    { text: rule.expression, timeMs, admit: ports.room?.admission(group, rule, 'state') },
+  ]);
+  const samples = !result || result instanceof Error ? [] : recorded(rule, 0, result.samples);
+  const own = new LabelsSet();
+  for (const { labels } of samples instanceof Error ? [] : samples) own.add(labels);
+  return all.filter((labels) => own.has(labels));
+}
+
+async function stateAt(
+  group: RuleGroup,
+  rule: Rule,
+  completion: RuleSample,
+  ports: EvaluationPorts,
+): Promise<RuleState> {
+  const { timeMs } = completion;
   const stored = await outputsOf(group, rule, timeMs, ports);
-  if (rule.kind === 'recording') return { ...noState, timeMs, outputs: stored.flat().map(({ labels }) => labels) };
+  if (rule.kind === 'recording')
+    return { ...noState, timeMs, outputs: await ownAmong(stored.flat(), group, rule, completion, ports) };
   const slotMs = timeMs + group.queryOffsetMs;
   const alerts = await annotated(group, rule, storedAlerts(rule, stored, slotMs), slotMs, ports);
   return { timeMs, alerts, outputs: samplesOf(rule, alerts, timeMs, slotMs).map(({ labels }) => labels) };

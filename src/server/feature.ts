@@ -108,8 +108,8 @@ export interface FileInForce {
 export interface OwnProblems {
   readonly problems: readonly Problem[];
   readonly alerting: AlertingState;
-  /** `timbala.store_external_labels`. */
-  readonly storesExternalLabels?: boolean;
+  /** Whether the series that it scrapes get the external labels. Undefined if it scrapes none. */
+  readonly storesExternalLabels?: boolean | undefined;
   /** Only for a reader of all tenants. */
   readonly jobs?: MemberJobs | undefined;
   /** The entries of `timbala.forward`. Only for a reader of all tenants. */

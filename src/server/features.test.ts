@@ -111,6 +111,7 @@ test('only operators get the file that is in force, and nobody its secrets', asy
 x-shared: &HIDDEN {basic_auth: {username: me, password: HIDDEN}, http_headers: {X-Key: {values: [HIDDEN]}}}
 global: {scrape_interval: 15s, token: HIDDEN}
 remote_write: [{url: HIDDEN}]
+timbala: {forward: null}
 alerting: {alertmanagers: [{<<: *HIDDEN, proxy_url: 'http://HIDDEN:HIDDEN@127.0.0.1:1'}]}
 scrape_configs:
   - job_name: a

@@ -1,6 +1,6 @@
 // The section `global` as queries and clients see it. It has three sources, of which the earlier wins: the flags, the node's own settings,
 // and the Prometheus object of an Operator.
-import { minuteMs, secondMs } from '../base/index.ts';
+import { minuteMs, reportIfBug, secondMs } from '../base/index.ts';
 import { type DocumentSet, globalName } from '../documents/index.ts';
 import { Labels } from '../model/index.ts';
 import type { NodeConfig } from './config.ts';
@@ -18,11 +18,19 @@ type Flags = Pick<NodeConfig, 'given' | 'evaluationIntervalMs' | 'replicaLabels'
 /** A node without global settings loads no parser. */
 const loadSettings = () => import('../rules/settings/index.ts');
 
+/** Undefined if a later release has written it. The rules worker reports that. */
+const parsed = (text: string) =>
+  loadSettings()
+    .then(({ parseGlobalKeys }) => parseGlobalKeys(text, globalName))
+    .catch(reportIfBug);
+
 export class NodeGlobals {
   readonly #flags: Flags;
   readonly #documents: DocumentSet;
   readonly #listeners: (() => void)[] = [];
   #generated: GeneratedGlobals | undefined;
+  /** Every query needs the document, so it is parsed only when it has changed. */
+  #parsed: { readonly text: string; readonly keys: ReturnType<typeof parsed> } | undefined;
 
   constructor(flags: Flags, documents: DocumentSet) {
     this.#flags = flags;
@@ -40,16 +48,24 @@ export class NodeGlobals {
     this.#documents.onChange(listener);
   }
 
-  /** The step of subqueries that name none. The node's own file has no say in it (decision 0020). */
-  get subqueryStepMs(): number {
+  /** The step of subqueries that name none. */
+  async subqueryStepMs(): Promise<number> {
     const { given, evaluationIntervalMs } = this.#flags;
     if (given['evaluation-interval'] !== undefined) return evaluationIntervalMs;
-    return this.#generated?.intervals.evaluation_interval || evaluationIntervalMs;
+    return (await this.intervals(undefined)).evaluation_interval;
   }
 
   async #stored() {
     const text = this.#documents.get(globalName)?.text;
-    return text ? (await loadSettings()).parseGlobalKeys(text, globalName) : undefined;
+    if (!text) return undefined;
+    if (text !== this.#parsed?.text) this.#parsed = { text, keys: parsed(text) };
+    return this.#parsed.keys;
+  }
+
+  /** The external labels that scraped series can get. Those of an Operator are never stored. */
+  async storableLabels(): Promise<Labels> {
+    const labels = Labels.of((await this.#stored())?.external_labels ?? []);
+    return (await loadSettings()).storedLabelsOf(labels, this.#flags.replicaLabels);
   }
 
   /** The labels that alerts get. */

@@ -209,13 +209,12 @@ test('series, labels, label values and metadata', async () => {
   assert.equal((await fetch(`${running.url}/api/v1/metadata?limit=x`)).status, 400);
 });
 
-test('the flags name the features of PromQL that work, and no other', async () => {
+test('the flags name the features of PromQL that work', async () => {
   const uses = {
     'promql-binop-fill-modifiers': 'up / fill_left (0) up',
     'promql-experimental-functions': 'mad_over_time(up[5m])',
     'promql-duration-expr': 'rate(up[5m * 2])',
     'promql-extended-range-selectors': 'increase(up[5m] anchored)',
-    'promql-unquoted-utf8-names': 'http.server.requests',
   };
   const working = [];
   for (const [feature, query] of Object.entries(uses))

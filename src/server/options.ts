@@ -483,16 +483,14 @@ export const options = {
     schema: word.transform(parseInterval),
     placeholder: 'TIME',
     defaultText: '1m',
-    help:
-      'default step of subqueries, as in max_over_time(x[1h:]); use the evaluation_interval of your Prometheus. ' +
-      'With the Prometheus Operator, that is the default',
+    help: 'step of subqueries such as x[1h:]; unless it is given, evaluation_interval of the file decides',
   },
   'replica-labels': {
     group: 'queries',
     schema: z.string().transform(parseReplicaLabels),
     placeholder: 'NAME,…',
     defaultText: '',
-    help: 'labels besides __replica__ that tell the replicas of an HA pair apart, such as prometheus_replica; queries deduplicate them',
+    help: "labels besides __replica__ and the Operator's pod names that tell the replicas of an HA pair apart; queries deduplicate them",
   },
   memory: {
     group: 'process',

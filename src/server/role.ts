@@ -71,6 +71,8 @@ export interface StorageStart {
   readonly memory: MemoryPlan;
   /** The labels beside `__replica__` that tell the servers of a pair apart. Undefined: none. */
   readonly replicaLabels?: readonly string[];
+  /** Whether queries deduplicate the pods of the Prometheus Operator. An empty --replica-labels turns that off. */
+  readonly unitesPods?: boolean;
 }
 
 export function storagePorts(ports: ThreadPorts, { dataDirectory, modules }: StorageStart): StoragePorts {

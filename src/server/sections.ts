@@ -6,6 +6,7 @@ import type { FileSection } from './feature.ts';
 import { forwardSection } from './forward/section.ts';
 import { limitsSection } from './limits/section.ts';
 import { operatorSection } from './operator/section.ts';
+import { otlpSection } from './otlp/section.ts';
 import { rulesSection } from './rules/section.ts';
 import { scrapeSection } from './scrape/section.ts';
 
@@ -15,6 +16,7 @@ const sections = {
   forward: forwardSection,
   limits: limitsSection,
   operator: operatorSection,
+  otlp: otlpSection,
   rules: rulesSection,
   scraping: scrapeSection,
 };

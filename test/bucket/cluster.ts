@@ -36,7 +36,12 @@ export async function answerOf(url: string, query: Query, more = {}) {
     data,
     errorType,
     warnings = [],
-  } = await new PrometheusApi(url).call<{ result: object[] }>(path, { query: query.text, ...times, ...more });
+  } = await new PrometheusApi(url).call<{ result: object[] }>(path, {
+    query: query.text,
+    partial_response: 'true',
+    ...times,
+    ...more,
+  });
   // Nodes may add in another order, so values are compared as numbers. Series of a vector have no order.
   const texts = (data?.result ?? []).map((series) => JSON.stringify(series)).sort();
   const asNumber = (_key: string, value: unknown): unknown =>

@@ -235,7 +235,9 @@ export class Checker {
       this.checkedCount += (end - from) * writer.options.seriesPerStep;
     } catch (error) {
       const hasLeft = node.isLeaving && String(error).includes('READ_NOT_MEMBER');
-      if (hasLeft || node.epoch !== epoch || this.#journal.stalls.since(startedMs)) this.#journal.excused();
+      const isOwnerless = (mayWarn || this.#fleet.mayWarn(node)) && /no owner of \d+ partitions/.test(String(error));
+      if (hasLeft || isOwnerless || node.epoch !== epoch || this.#journal.stalls.since(startedMs))
+        this.#journal.excused();
       else this.#journal.violated(`${where}: ${String(error)}`);
     }
   }

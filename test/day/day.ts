@@ -83,7 +83,7 @@ export class Day {
       options,
       load,
       await Promise.all([
-        room.prometheus(['--scrape.discovery-reload-interval=500ms']),
+        room.prometheus(['--scrape.discovery-reload-interval=500ms', '--web.enable-otlp-receiver']),
         room.singleNode(nodes),
         room.cluster(nodes),
       ]),

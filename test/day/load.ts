@@ -78,6 +78,11 @@ export function shopRules(intervalMs: number, scrapeIntervalMs = intervalMs): Ma
         ),
         alert('OrdersImpossible', 'instance:shop_orders:rate < 0'),
       ],
+      clock: [
+        record('shop_open_seconds_total', 'vector(time())'),
+        record('shop:open_seconds:rate', `rate(shop_open_seconds_total${range})`),
+        record('shop:subquery_steps', 'count_over_time(vector(1)[10m:])'),
+      ],
       tills: [
         record('job:till_open:sum', 'sum by (job) (till_open)'),
         record('job:till_open:count_over_time', 'sum by (job) (count_over_time(till_open[1h]))'),
@@ -186,7 +191,16 @@ export class Load {
         labels: { __meta_pod: pod.name, rack: this.withoutRack.has(pod) ? null : 'r1' },
       })),
       'prometheus.yml': {
-        global: { scrape_interval: duration(scrapeIntervalMs), evaluation_interval: '30s', rule_query_offset: '0s' },
+        global: {
+          scrape_interval: duration(scrapeIntervalMs),
+          evaluation_interval: '30s',
+          rule_query_offset: '0s',
+          external_labels: { site: 'north' },
+        },
+        otlp: {
+          promote_resource_attributes: ['k8s.pod.name'],
+          translation_strategy: 'UnderscoreEscapingWithoutSuffixes',
+        },
         scrape_configs: [
           ...this.#jobs(),
           ...(keepsRemovedJobs ? this.removedJobs.map((name) => ({ job_name: name })) : []),

@@ -1,7 +1,8 @@
-// A sender by remote write, which gives each system the same samples. As Prometheus does, it keeps them in order, and repeats a write until
-// it is taken.
+// A sender by remote write and OTLP, which gives each system the same samples. As Prometheus does, it keeps them in order, and
+// repeats a write until it is taken.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { writeBody, writeHeaders } from '../fixtures/server/node.ts';
+import { atMs, otlpJson } from '../fixtures/wire/otlp-requests.ts';
 import type { Ending } from '../scrape/support.ts';
 import type { Server } from './servers.ts';
 
@@ -45,16 +46,23 @@ export class Sender {
       timestampsMs: timesMs.map((timeMs) => timeMs + shiftMs),
       values: Float64Array.from(timesMs, () => 1),
     }));
+    const dataPoints = timesMs.map((timeMs) => ({ ...atMs(timeMs + shiftMs), asInt: 7 }));
+    const ofPod = (pod: string) =>
+      otlpJson({ 'service.name': 'scales', 'k8s.pod.name': pod }, [
+        { name: 'scale.load', unit: 'g', gauge: { dataPoints } },
+      ]);
+    const requests = [
+      ['write', writeHeaders, writeBody(series)] as const,
+      ...['a', 'b'].map((pod) => ['otlp/v1/metrics', { 'content-type': 'application/json' }, ofPod(pod)] as const),
+    ];
     try {
-      const signal = AbortSignal.timeout(2 * this.#intervalMs);
-      const response = await fetch(`${url}/api/v1/write`, {
-        method: 'POST',
-        headers: writeHeaders,
-        body: writeBody(series),
-        signal,
-      });
-      await response.text();
-      return response.status < 500 && response.status !== 429;
+      for (const [path, headers, body] of requests) {
+        const signal = AbortSignal.timeout(2 * this.#intervalMs);
+        const response = await fetch(`${url}/api/v1/${path}`, { method: 'POST', headers, body, signal });
+        await response.text();
+        if (response.status >= 500 || response.status === 429) return false;
+      }
+      return true;
     } catch {
       return false;
     }

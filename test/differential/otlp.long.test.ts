@@ -6,7 +6,7 @@ import { minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { translationStrategies } from '../../src/wire/index.ts';
 import { protobufOfJson } from '../../src/wire/otlp/index.ts';
 import { atMs, attributesOf, type Json, otlpJson, translated } from '../fixtures/wire/otlp-requests.ts';
-import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
+import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { metricKey, PrometheusApi } from '../support/prometheus-api.ts';
 import { testSeed as seed } from '../support/seeds.ts';
 import { findPrometheus, startPrometheus, startTimbala } from '../support/servers.ts';
@@ -141,7 +141,7 @@ test('the section otlp has the same effect', { skip: !prometheus && skipReason }
   for (const [index, otlp] of sections.entries()) {
     const config = JSON.stringify({ otlp });
     const extraArguments = ['--web.enable-otlp-receiver'];
-    const servers = await Promise.all([
+    const servers: ServerProcess[] = await Promise.all([
       startPrometheus({ directory: `${directory}/theirs-${index}`, binary: prometheus.path, config, extraArguments }),
       startTimbala({ directory: `${directory}/ours-${index}`, config }),
     ]);

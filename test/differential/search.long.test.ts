@@ -64,8 +64,9 @@ test(
       const body = new URLSearchParams(
         form.some(([name]) => name === 'match[]') ? form : [...form, ['match[]', '{job!="timbala"}']],
       );
+      // Prometheus 3.16 does not count its results.
       const answer = await fetch(`${url}/api/v1/search/${path}`, { method: 'POST', body });
-      return `${answer.status} ${answer.headers.get('content-type')} ${await answer.text()}`;
+      return `${answer.status} ${answer.headers.get('content-type')} ${(await answer.text()).replace(/,"returned":\d+/, '')}`;
     };
     let foundCount = 0;
     for (let i = 0; i < searchesCount; i++) {

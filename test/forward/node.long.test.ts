@@ -65,6 +65,8 @@ test('a node forwards what it scrapes and records, beside a receiver that hangs,
       limits: { drop: ['unstored'] },
     },
   });
+  // The unnamed entry would stop a first start.
+  await (await startTimbala({ directory })).stop();
   const node = await startTimbala({ directory, config, extraArguments: ['--scrape=on'] });
   t.after(() => node.kill());
   const client = new Client(node.url);

@@ -175,7 +175,11 @@ export class Site {
   }
 
   async query(machine: Machine, query: string, tenant?: string): Promise<Answer> {
-    const asked = new URLSearchParams({ query, time: String(Math.ceil(this.#around.nowMs / secondMs)) });
+    const asked = new URLSearchParams({
+      query,
+      partial_response: 'true',
+      time: String(Math.ceil(this.#around.nowMs / secondMs)),
+    });
     const answer = await this.ask(machine, `GET /api/v1/query?${asked}`, tenant);
     if (answer?.status !== 200) return { series: [], warnings: [`${answer?.status} ${answer?.body.toString()}`] };
     const { data, warnings = [] } = JSON.parse(answer.body.toString()) as {

@@ -33,7 +33,7 @@ test('found metrics have the type, help and unit of their family', async () => {
           ],
         },
         { results: [{ name: 'shop_x' }] },
-        { status: 'success', has_more: false },
+        { status: 'success', has_more: false, returned: 5 },
       ],
     );
   } finally {

@@ -36,6 +36,7 @@ async function askSince(url: string, startMs: number, untilMs = endMs): Promise<
     start: `${startMs / 1000}`,
     end: `${untilMs / 1000}`,
     step: '3600',
+    partial_response: 'true',
   });
   return (await (await fetch(`${url}/api/v1/query_range?${form}`)).json()) as Answer;
 }

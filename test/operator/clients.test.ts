@@ -42,10 +42,10 @@ test('subqueries follow the interval of the Prometheus object, in queries and ru
   }
 });
 
-test("the flag decides the step even if it has its default value, and the node's own file never does", async (t) => {
+test("the flag decides the step even if it has its default value, and the node's own file comes before the Operator's", async (t) => {
   const nodes = [
     await start(t, every('30s'), {}, { 'evaluation-interval': '1m' }),
-    await start(t, undefined, every('30s')),
+    await start(t, every('30s'), every('1m')),
   ];
   for (const { reader } of nodes) assert.deepEqual(await reader.values(steps), ['60']);
 });

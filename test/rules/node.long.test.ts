@@ -123,7 +123,7 @@ test('/api/v1/rules filters and pages as in Prometheus', async (t) => {
   );
   assert.match(
     await (await fetch(`${url}/metrics`)).text(),
-    /^timbala_rule_evaluation_failures_total\{namespace="b",group="g"\} [1-9]/m,
+    /^timbala_rule_evaluation_failures_total\{rule_namespace="b",rule_group="g"\} [1-9]/m,
   );
 });
 

@@ -30,7 +30,7 @@ test('a rule that stored external labels silence is named, and fires when they a
     writeFileSync(path, JSON.stringify(file));
   };
   const checked = (): Promise<string> => run(`config check --scrape=on ${path}`);
-  write({});
+  write({ store_external_labels: true });
   const node = await startTimbala({ directory, extraArguments: ['--scrape=on', `--config-file=${path}`] });
   t.after(() => node.kill());
   const { url } = node;

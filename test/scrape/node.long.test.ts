@@ -302,7 +302,10 @@ test('series continue those of a Prometheus, and what ends during a restart is m
     convert_classic_histograms_to_nhcb: true,
     external_labels: { site: 'a', __replica__: 'one' },
   };
-  const [directory, config] = [scratchFolder(), configOf([jobOf('a', address)], { global })];
+  const [directory, config] = [
+    scratchFolder(),
+    configOf([jobOf('a', address)], { global, timbala: { store_external_labels: true } }),
+  ];
   const first = await start(t, config, undefined, directory);
   await fetch(`${first.url}/api/v1/import/prometheus`, {
     method: 'POST',

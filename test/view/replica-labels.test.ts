@@ -31,7 +31,7 @@ test('the status names the label of a pair, and the option unites what is stored
     __name__: name,
     job: 'api',
     instance: 'x',
-    prometheus_replica: `k8s-${pod}`,
+    prometheus_replica: pod === 0 ? 'north' : 'south',
   });
   await write(running.url, [
     sentSeries(ofPod('queued', 0), scrapes(0, 'float', 'float', 'float')),

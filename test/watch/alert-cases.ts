@@ -231,17 +231,17 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
     good: { 'timbala_cluster_clock_offset_seconds{node="b"}': '2' },
   },
   TimbalaRulesFail: {
-    labels: { namespace: 'n', group: 'g' },
-    bad: { 'timbala_rule_evaluation_failures_total{namespace="n",group="g"}': '0+1x30' },
-    good: { 'timbala_rule_evaluation_failures_total{namespace="n",group="g"}': '5' },
+    labels: { rule_namespace: 'n', rule_group: 'g' },
+    bad: { 'timbala_rule_evaluation_failures_total{rule_namespace="n",rule_group="g"}': '0+1x30' },
+    good: { 'timbala_rule_evaluation_failures_total{rule_namespace="n",rule_group="g"}': '5' },
   },
   TimbalaRulesMissed: {
-    labels: { namespace: 'n', group: 'g' },
+    labels: { rule_namespace: 'n', rule_group: 'g' },
     bad: {
-      'timbala_rule_slots_missed_total{namespace="n",group="g"}': '0+1x30',
-      'timbala_rule_slots_failed_total{namespace="n",group="g"}': '0',
+      'timbala_rule_slots_missed_total{rule_namespace="n",rule_group="g"}': '0+1x30',
+      'timbala_rule_slots_failed_total{rule_namespace="n",rule_group="g"}': '0',
     },
-    good: { 'timbala_rule_slots_missed_total{namespace="n",group="g"}': '5' },
+    good: { 'timbala_rule_slots_missed_total{rule_namespace="n",rule_group="g"}': '5' },
   },
   TimbalaAlertsNotSent: {
     labels: { instance, alertmanager: 'm' },

@@ -69,6 +69,9 @@ export async function ask<Data>(
   return read<Data>(new Request(url, { signal: signal ?? null }), tenant);
 }
 
+/** For a page that marks a partial answer as one. */
+export const evenIfPartial = { partial_response: 'true' };
+
 /** As `ask`, for queries: their text may be longer than an address. */
 export async function askByForm<Data>(
   path: string,

@@ -367,17 +367,17 @@ groups:
   - name: timbala-rules
     rules:
       - alert: TimbalaRulesFail
-        expr: max by (tenant, namespace, group) (rate(timbala_rule_evaluation_failures_total[10m]) > 0)
+        expr: max by (tenant, rule_namespace, rule_group) (rate(timbala_rule_evaluation_failures_total[10m]) > 0)
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: A rule in the rule group {{ $labels.group }} is failing to evaluate.
+          summary: A rule in the rule group {{ $labels.rule_group }} is failing to evaluate.
           runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalarulesfail'
 
       - alert: TimbalaRulesMissed
         expr: |
-          max by (tenant, namespace, group) (
+          max by (tenant, rule_namespace, rule_group) (
             rate(timbala_rule_slots_missed_total[10m]) > 0
             or rate(timbala_rule_slots_failed_total[10m]) > 0
           )
@@ -385,7 +385,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The rule group {{ $labels.group }} is missing evaluations.
+          summary: The rule group {{ $labels.rule_group }} is missing evaluations.
           runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalarulesmissed'
 
       - alert: TimbalaAlertsNotSent

@@ -33,6 +33,7 @@ export interface PlannedRead {
   readonly vouched?: Vouched | undefined;
   readonly warnings: readonly string[];
   readonly isOfMinority: boolean;
+  readonly ownerlessCount?: number;
   /** Throws Setback if the coordinator's own segments, or the topology, may have changed since. */
   demandUnchanged(): void;
 }
@@ -162,7 +163,17 @@ export class ClusterReadStream implements ReadStream {
   async #attempt(planned: PlannedRead, mayHedge: boolean): Promise<void> {
     if (this.#failure) return;
     const abort = (this.#abort = new AbortController());
-    const { selection, own, splits, survey, surveyNumber, compared, warnings, isOfMinority } = planned;
+    const {
+      selection,
+      own,
+      splits,
+      survey,
+      surveyNumber,
+      compared,
+      warnings,
+      isOfMinority,
+      ownerlessCount = 0,
+    } = planned;
     const others = [...new Set(splits.map(({ from }) => from))];
     const overlaps = splits.filter(({ overlapsOwn }) => overlapsOwn);
     const othersFromMs = Math.min(...splits.flatMap(({ segments }) => segments.map(({ fromMs }) => fromMs)));
@@ -196,7 +207,9 @@ export class ClusterReadStream implements ReadStream {
     planned.demandUnchanged();
     const history = { ...this.#history, leftOut: survey.leftOut, vouched: planned.vouched };
     await this.#end(
-      warnings.length > 0 ? { kind: 'partial', warnings, isOfMinority, ...history } : { kind: 'complete', ...history },
+      warnings.length > 0
+        ? { kind: 'partial', warnings, isOfMinority, ownerlessCount, ...history }
+        : { kind: 'complete', ...history },
     );
   }
 

@@ -70,9 +70,11 @@ export class ClusterSession implements Queryable {
     return [...this.#reads.warnings, ...this.lacks()];
   }
 
-  /** Those of the warnings that tell of samples which a node has and can't read. With the others, samples only may be missing. */
+  /** Those of the warnings that tell of samples which no node can read. With the others, samples only may be missing. */
   lacks(): readonly string[] {
     const own = [...this.#reads.ownWarnings(), ...this.#lacks];
+    if (this.#reads.ownerlessCount > 0)
+      own.push(`no owner of ${this.#reads.ownerlessCount} partitions responds; their samples may be missing`);
     return this.#ofOthersBucket === undefined ? own : [this.#ofOthersBucket, ...own];
   }
 

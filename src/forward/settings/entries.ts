@@ -20,7 +20,7 @@ export interface ForwardEntry extends z.output<typeof remoteWriteShape> {
 /** Each text has its line. */
 export interface ForwardSettings {
   readonly entries: readonly ForwardEntry[];
-  /** The entries that are not forwarded to, and how to turn them on. */
+  /** The entries that are neither forwarded to nor declined, each with both choices. */
   readonly ignored: readonly string[];
   /** The keys that have no effect. */
   readonly idle: readonly string[];
@@ -57,10 +57,15 @@ export function forwardingAt(
     idle.push(...idleKeysAt(file, at));
     return { ...entryAt(file, path, at, around, (error) => void unusable.push(errorText(error))), tenant, path };
   });
+  const isDeclined = file.saysNull(['timbala', 'forward']);
+  const otherwise = chosen.length > 0 ? 'remove the entry' : 'remove the entry, or write timbala: {forward: null}';
   const ignored = names.flatMap((name, index) => {
-    if (chosen.some((each) => each.name === name)) return [];
+    if (isDeclined || chosen.some((each) => each.name === name)) return [];
     const step = name ? `add {name: ${JSON.stringify(name)}}` : 'give the entry a name, and add {name: NAME}';
-    return `${file.placeOf(['remote_write', `${index}`])}: remote_write; to send samples there, ${step} to the list timbala.forward`;
+    return (
+      `${file.placeOf(['remote_write', `${index}`])}: this entry of remote_write gets no samples. ` +
+      `To send them, ${step} to the list timbala.forward. To send none, ${otherwise}`
+    );
   });
   return { entries, ignored, idle, unusable };
 }

@@ -67,7 +67,7 @@ export async function evaluateFragment(
     select: selectPermitted(selectOfTenants(share, tenants), permitted),
     fingerprint: (labels) => share.fingerprint(labels),
   };
-  const series = new ShareSeries(own, new ReplicaLabels(request.replicaLabels), matchers);
+  const series = new ShareSeries(own, new ReplicaLabels(request.replicaLabels, request.areOfPods), matchers);
   if (task === 'summary' || task === 'list') {
     const cohorts = await series.census({ matchers, startMs: range.fromMs, endMs: range.toMs }, control, pause);
     return encodeCensus(task === 'summary' ? summaryOf(cohorts, () => control.check()) : cohorts);

@@ -25,6 +25,8 @@ export interface EvaluationRequest {
   readonly reach: StepReach;
   /** The sender's replica labels beside `__replica__`. Those of the receiver do not matter. */
   readonly replicaLabels: readonly string[];
+  /** As in ReplicaLabels. It makes no difference to the task `alike`, which is sent without it. */
+  readonly areOfPods?: boolean;
   /** Left out: `default`. */
   readonly tenants?: Tenants;
   /** Undefined: the reader is not restricted. */
@@ -37,6 +39,8 @@ export type CensusTask = 'summary' | 'list';
 export type Task = CensusTask | Leads | 'alike';
 /** By their numbers in the format. */
 const taskNames = ['summary', 'list', 'leads', 'alike'] as const;
+/** Added to the number of a task. Release 0.8.0 would unite shards, so it refuses such a task, and is asked for samples. */
+const ofPodsFlag = 4;
 const operators: readonly MatchOperator[] = ['=', '!=', '=~', '!~'];
 
 /** The first byte. Other requests between nodes begin with another one. */
@@ -71,7 +75,7 @@ export function encodeFragmentRequest(request: EvaluationRequest): Uint8Array<Ar
   if (version >= versions.withTenants)
     writeList(writer, tenants === 'all' ? [] : tenants, (name) => writer.string(name));
   if (permitted) writePermitted(writer, permitted);
-  writeTask(writer, task);
+  writeTask(writer, task, request.areOfPods === true && task !== 'alike');
   return writer.copy();
 }
 
@@ -90,8 +94,8 @@ function writePermitted(writer: ByteWriter, permitted: Permitted): void {
   );
 }
 
-function writeTask(writer: ByteWriter, task: Task): void {
-  writer.u8(taskNames.indexOf(typeof task === 'string' ? task : 'leads'));
+function writeTask(writer: ByteWriter, task: Task, areOfPods: boolean): void {
+  writer.u8(taskNames.indexOf(typeof task === 'string' ? task : 'leads') + (areOfPods ? ofPodsFlag : 0));
   if (typeof task === 'string') return;
   writeLabels(writer, task.usual);
   writeList(writer, task.others, ({ variant, ids }) => {
@@ -129,7 +133,8 @@ export function decodeFragmentRequest(bytes: Uint8Array): EvaluationRequest {
   const names = version >= versions.withTenants ? readList(reader, () => reader.string()) : undefined;
   const scope = names && { tenants: names.length === 0 ? ('all' as const) : names };
   const restriction = version >= versions.restricted && { permitted: readPermitted(reader) };
-  const task = readTask(reader);
+  const taskNumber = reader.u8();
+  const task = readTask(reader, taskNumber & ~ofPodsFlag);
   if (reader.remaining > 0) throw new TimbalaError('DECODE_OVERLONG', `${reader.remaining} bytes after the request`);
   return {
     query,
@@ -138,6 +143,7 @@ export function decodeFragmentRequest(bytes: Uint8Array): EvaluationRequest {
     positionEnd,
     reach,
     replicaLabels,
+    ...(taskNumber >= ofPodsFlag && { areOfPods: true }),
     ...scope,
     ...restriction,
     task,
@@ -153,8 +159,7 @@ function readPermitted(reader: ByteReader): Permitted {
   return readList(reader, () => readList(reader, readMatcher));
 }
 
-function readTask(reader: ByteReader): Task {
-  const number = reader.u8();
+function readTask(reader: ByteReader, number: number): Task {
   const name = taskNames[number];
   if (!name) throw unknown(`request with task ${number}`);
   if (name !== 'leads') return name;

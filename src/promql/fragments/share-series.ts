@@ -80,8 +80,10 @@ export class ShareSeries {
   ): Promise<readonly SelectedSeries[]> {
     const check = (): void => control.check();
     const led = uniteKinds(await this.#leading(await this.#select(request, control), leads, pause), refuseLack, check);
-    const shown = led.map((series) => new LedSeries(series, this.#hidden));
-    return withRollups(sortedList(listWithout(led, shown, this.#hidden), check), request, control);
+    const shownOf = (series: SelectedSeries): Labels => this.#shown(series);
+    const shown = led.map((series) => new LedSeries(series, shownOf));
+    const listed = this.#replica?.leavesStems(led) ? shown : listWithout(led, shown, this.#hidden);
+    return withRollups(sortedList(listed, check), request, control);
   }
 
   async #leading(stored: readonly SelectedSeries[], leads: Leads, pause: Pause): Promise<SelectedSeries[]> {
@@ -139,7 +141,7 @@ export class ShareSeries {
   }
 
   #shown({ labels }: SelectedSeries): Labels {
-    return labels.without(...this.#hidden);
+    return (this.#replica?.removeFrom(labels) ?? labels).without(valueKindLabel);
   }
 
   #idOf(series: SelectedSeries): bigint {
@@ -156,17 +158,17 @@ function scattered(): TimbalaError {
 class LedSeries implements SelectedSeries {
   readonly mayHaveHistograms: boolean;
   readonly #series: SelectedSeries;
-  readonly #hidden: readonly string[];
+  readonly #shownOf: (series: SelectedSeries) => Labels;
   #labels: Labels | undefined;
 
-  constructor(series: SelectedSeries, hidden: readonly string[]) {
+  constructor(series: SelectedSeries, shownOf: (series: SelectedSeries) => Labels) {
     this.mayHaveHistograms = series.mayHaveHistograms === true;
     this.#series = series;
-    this.#hidden = hidden;
+    this.#shownOf = shownOf;
   }
 
   get labels(): Labels {
-    return (this.#labels ??= this.#series.labels.without(...this.#hidden));
+    return (this.#labels ??= this.#shownOf(this.#series));
   }
 
   read(into: SampleBuffer, range?: TimeRange): void {

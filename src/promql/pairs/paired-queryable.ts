@@ -8,7 +8,6 @@ import {
   bytesOfIndexes,
   factOf,
   type Labels,
-  matchersFor,
   type RollupField,
   type Rollups,
   RollupUniter,
@@ -156,7 +155,7 @@ export class PairedQueryable implements Queryable {
       reachMs = furtherMs;
       const asked = lacking.map(({ request, pairs }) => ({
         ...widened(request, furtherMs),
-        matchers: [...request.matchers, ...matchersFor(pairs.map(({ labels }) => labels))],
+        matchers: [...request.matchers, ...this.#replica.matchersFor(pairs.map(({ labels }) => labels))],
       }));
       for (const [index, { series }] of (await this.#inner.select(asked, control)).entries()) {
         const found = new Map(this.#replica.group(series, control).map(({ labels, copies }) => [labels.key(), copies]));
@@ -201,7 +200,7 @@ export class PairedQueryable implements Queryable {
 
 function pairsOf(series: readonly SelectedSeries[], reading: PairReading, control: QueryControl): Pair[] {
   const { replica, asked } = reading;
-  const key = `pairs by ${replica.names.join()}`;
+  const key = `pairs by ${replica.key}`;
   const group = (): number[][] =>
     replica
       .group(series.map(checking(control, ({ labels }, index) => ({ labels, index }))), control)
@@ -210,6 +209,7 @@ function pairsOf(series: readonly SelectedSeries[], reading: PairReading, contro
   const copyAt = (index: number): SelectedSeries => series[index] as SelectedSeries;
   const groups = factOf(series, key, group, bytesOfIndexes);
   const pairs = groups.map((indexes) => new Pair(indexes.map(copyAt), selected, reading));
+  if (replica.leavesStems(series)) return pairs;
   const memberOf = (index: number): number => groups[index]?.[0] as number;
   return unitedList(series, pairs, { step: key, names: replica.names, memberOf });
 }

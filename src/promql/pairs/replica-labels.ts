@@ -1,10 +1,22 @@
 // The labels that tell apart the servers which scrape the same targets. Series that differ only in them are *copies* of one series.
-import { compareUtf8, Labels, type Matcher } from '../../model/index.ts';
+//
+// The Prometheus Operator labels series with the name of their pod. Shards differ in that name too, but are no copies. So unless the
+// operator lists this label, only the number at its end tells servers apart, and queries see the *stem* before it.
+import { compareUtf8, columnOf, factOf, Labels, type Matcher, matchersFor } from '../../model/index.ts';
 import { checking, WorkMeter } from '../operators/work-meter.ts';
 import type { QueryControl } from '../queryable.ts';
 
 /** Always one of them. */
 const usualName = '__replica__';
+
+const podName = 'prometheus_replica';
+
+/** Empty if it says no more than the Operator's label `prometheus`, as for the pods of an object without shards. */
+function stemOf(labels: Labels): string {
+  const stem = labels.get(podName).replace(/(?<!\d)\d+$/, '');
+  const object = labels.get('prometheus').split('/')[1];
+  return stem === `prometheus-${object}-` || stem === `prom-agent-${object}-` ? '' : stem;
+}
 
 /** The copies of one series, the first server's first. */
 export interface Copies<Copy> {
@@ -18,13 +30,35 @@ export class ReplicaLabels {
   readonly furtherNames: readonly string[];
   /** Sorted. */
   readonly names: readonly string[];
+  /** True if `prometheus_replica` is among the names, but only for the number at its end. */
+  readonly areOfPods: boolean;
+  /** Equal for two of these if they unite the same series. */
+  readonly key: string;
   /** The storage returns the same Labels objects to each query. */
   readonly #removed = new WeakMap<Labels, Labels>();
 
   /** The names must be ASCII, so that `<` orders them like the labels of a series. */
-  constructor(furtherNames: readonly string[] = []) {
-    this.names = [...new Set([usualName, ...furtherNames])].sort();
+  constructor(furtherNames: readonly string[] = [], areOfPods = false) {
+    this.names = [...new Set([usualName, ...furtherNames, ...(areOfPods ? [podName] : [])])].sort();
+    this.areOfPods = areOfPods;
+    this.key = `${this.names.join()} ${areOfPods}`;
     this.furtherNames = this.names.filter((name) => name !== usualName);
+  }
+
+  /** `listed`: those of --replica-labels. */
+  static withPods(listed: readonly string[] = []): ReplicaLabels {
+    return new ReplicaLabels(listed, !listed.includes(podName));
+  }
+
+  /** False if `removeFrom` leaves none of the labels on these series. */
+  leavesStems(series: readonly { readonly labels: Labels }[]): boolean {
+    if (!this.areOfPods || !columnOf(series, podName)) return false;
+    return factOf(series, 'has stems', () => series.some(({ labels }) => stemOf(labels) !== ''));
+  }
+
+  /** Matchers for the copies of these series, and maybe of others. */
+  matchersFor(shown: readonly Labels[]): Matcher[] {
+    return matchersFor(shown).filter(({ name }) => !this.names.includes(name));
   }
 
   /** A selector that names one of the labels asks for the series of each server. */
@@ -48,8 +82,13 @@ export class ReplicaLabels {
   removeFrom(labels: Labels): Labels {
     if (!this.areOn(labels)) return labels;
     let removed = this.#removed.get(labels);
-    if (!removed) this.#removed.set(labels, (removed = labels.without(...this.names)));
+    if (!removed) this.#removed.set(labels, (removed = this.#withStem(labels.without(...this.names), labels)));
     return removed;
+  }
+
+  #withStem(shown: Labels, stored: Labels): Labels {
+    const stem = this.areOfPods ? stemOf(stored) : '';
+    return stem === '' ? shown : shown.with(podName, stem);
   }
 
   /** Sorted by labels. */

@@ -53,7 +53,12 @@ export const selectorOf = ({ name }: RecordingRule): string => Labels.of([[metri
 /** The rules whose results this one may read. */
 export function rulesReadBy({ expression }: RecordingRule, all: readonly GroupedRule[]): GroupedRule[] {
   const sources = sourcesOfExpression(expression);
+  // Nearly all selectors name one metric. Comparing names first keeps this quick among thousands of rules.
+  const names = sources.map(
+    ({ matchers }) => matchers.find(({ name, operator }) => name === metricNameLabel && operator === '=')?.value,
+  );
   return all.filter(({ rule }) => {
+    if (!names.includes(rule.name) && !names.includes(undefined)) return false;
     const fixed = [[metricNameLabel, rule.name], ...rule.labels].map(
       ([name = '', value = '']) => new Matcher(name, '=', value),
     );

@@ -23,18 +23,21 @@ export const usualGlobal: GlobalSettings = {
   queryOffsetMs: 30 * secondMs,
   generatedOffsetMs: 5 * secondMs,
   externalLabels: Labels.empty,
+  hasUsualOffset: true,
 };
 
 /** Reads the document. `place`: what errors call it. Throws RULES_INVALID. */
 export const parseGlobalKeys = (yaml: string, place: string) =>
   new ConfigFile(yaml, place, 'RULES_INVALID').parse(section(globalKeys));
 
-/** Like `parseGlobalKeys`, with the defaults filled in. */
-export function parseGlobal(yaml: string, place: string): GlobalSettings {
+/** Like `parseGlobalKeys`, with the defaults filled in. `hasShortOffset`: all samples are scraped here. */
+export function parseGlobal(yaml: string, place: string, hasShortOffset = false): GlobalSettings {
   const given = parseGlobalKeys(yaml, place);
   return {
     intervalMs: given.evaluation_interval || usualGlobal.intervalMs,
-    queryOffsetMs: given.rule_query_offset ?? usualGlobal.queryOffsetMs,
+    queryOffsetMs:
+      given.rule_query_offset ?? (hasShortOffset ? usualGlobal.generatedOffsetMs : usualGlobal.queryOffsetMs),
+    hasUsualOffset: given.rule_query_offset === undefined,
     generatedOffsetMs: given.rule_query_offset ?? usualGlobal.generatedOffsetMs,
     externalLabels: Labels.of(given.external_labels),
   };

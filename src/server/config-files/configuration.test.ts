@@ -207,9 +207,7 @@ test('a reload refuses what a start of 0.3.0 let pass; a start goes on, and repo
 });
 
 test("Prometheus's sections, anchors and a closing --- are no mistake", async () => {
-  const sections = 'runtime scrape_config_files scrape_configs storage tracing remote_write remote_read otlp'.split(
-    ' ',
-  );
+  const sections = 'runtime scrape_config_files scrape_configs storage tracing remote_write remote_read'.split(' ');
   const anchors = 'x-timbala: &own {backup: {url: /b}}\ntimbala: *own\n';
   const host = await new Host().start(`${sections.map((name) => `${name}: []\n`).join('')}${anchors}---\n`);
   assert.deepEqual([host.problems, host.applied?.backup?.place.url], ['', '/b']);

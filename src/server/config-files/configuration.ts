@@ -247,6 +247,8 @@ export class NodeConfiguration {
     }
     for (const warning of warnings)
       problems.push({ level: 'warning', what: `A setting has no effect: ${warning}.`, remedy: 'Correct the file.' });
+    for (const note of this.#file?.problems ?? [])
+      problems.push({ level: 'warning', what: `${note}.`, remedy: 'Then remove the setting from the file.' });
     if (!given.rules && documents.hasRulesFromOwnFiles(given.global === undefined)) {
       problems.push({
         level: 'warning',

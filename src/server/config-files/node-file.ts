@@ -6,7 +6,7 @@ import type { FileLines } from '../../model/index.ts';
 import type { FilesAndChecks } from '../../targets/index.ts';
 import type { FileReading, Guard } from '../feature.ts';
 import { fileSections, type FileSettings, keysAt } from '../sections.ts';
-import { notesOnIgnored } from './ignored-settings.ts';
+import { notesOnIgnored, problemsOfIgnored } from './ignored-settings.ts';
 import { misnamedSectionIn, ownSections, unknownKeysIn } from './section-names.ts';
 
 /** Plain data, which a worker can send. */
@@ -16,6 +16,8 @@ export interface NodeFile {
   readonly ignored: readonly string[];
   /** For those of Prometheus: the line, and what to use instead. Nothing is wrong with a file that has them. */
   readonly notes: readonly string[];
+  /** Those of the notes that Status shows too. */
+  readonly problems: readonly string[];
   /** One that leaves the rest of the file readable. */
   readonly mistake: string | undefined;
   /** What has no effect, each with its line. */
@@ -74,6 +76,7 @@ export function parseNodeFile(
     settings,
     ignored: names.filter((name) => !known.includes(name)),
     notes: notesOnIgnored(file, isScraping),
+    problems: isScraping ? problemsOfIgnored(file) : [],
     mistake: mistake && errorText(mistake),
     warnings: [
       ...unknownKeysIn(file),

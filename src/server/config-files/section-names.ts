@@ -11,7 +11,7 @@ const keysOf = (value: unknown): string[] => (typeof value === 'object' && value
 
 /** Keys of Prometheus that mean nothing here. */
 export const ignoredKeys = {
-  top: ['remote_read', 'storage', 'otlp', 'tracing', 'runtime'],
+  top: ['remote_read', 'storage', 'tracing', 'runtime'],
   global: ['query_log_file'],
 };
 

@@ -248,6 +248,8 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
     const path = file.path ?? 'FILE';
     const told = await this.#ask((peer) => peer.call('problems', { tenants, path }));
     const problems: Problem[] = [...(told?.problems ?? [])];
+    for (const reason of (this.#options.isScraping && this.#settings?.ignored) || [])
+      problems.push({ level: 'warning', what: 'A receiver in remote_write is not sent to.', remedy: `${reason}.` });
     if (this.#death) {
       const remedy = `The node retries automatically. Check the directory ${queueDirectory} in the data directory, and --memory.`;
       problems.push({ level: 'error', what: `Forwarding has stopped: ${this.#death}.`, remedy });

@@ -52,7 +52,11 @@ export const parameterDescriptions: Readonly<Record<string, ParameterDescription
   name: parameter('string', 'global', 'name of the stored setting, or of the token'),
   node: parameter('string', '10.0.0.3:7946', 'name of the node'),
   store: parameter('string', '0f3c5e7a9b1d4f6082a4c6e8f0b2d4e6', 'id of a data directory in the bucket'),
-  partial_response: parameter('boolean', 'true', 'false: return an error instead of a partial response'),
+  partial_response: parameter(
+    'boolean',
+    'true',
+    'true: answer even if samples are known to be missing; false: fail even if they only may be',
+  ),
   position: parameter('integer', '0', 'which of the rules with this name, from 0'),
   mode: parameter('string', 'fill', 'fill stores what is missing; preview, admit and refill replace a history'),
   query: parameter('string', 'up', 'a PromQL expression'),

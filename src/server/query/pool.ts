@@ -11,7 +11,7 @@ import {
 } from '../../api/index.ts';
 import { errorText, hasCode, reportIfBug, type RpcPeer, TimbalaError, type Transferred } from '../../base/index.ts';
 import { type ClusterReads, type ReaderMethods, ReadService } from '../../distributed/index.ts';
-import { defaultTenant, type Tenants, tenantsText } from '../../model/index.ts';
+import { type Labels, defaultTenant, type Tenants, tenantsText } from '../../model/index.ts';
 import type { Clock, HttpAnswer, HttpRequest } from '../../ports/index.ts';
 import {
   type Job,
@@ -185,6 +185,7 @@ export class QueryPool {
     const { id, endpoint, request, user, parameterTexts, receivedMs, arrivedMs, progress, waits } = query;
     const { globals, clock, log } = this.#options;
     const federatedLabels = endpoint === 'federate' ? (await globals.federatedLabels()).pairs : undefined;
+    const subqueryStepMs = await globals.subqueryStepMs();
     const tenants = tenantsOf(request);
     const traceId = request.span?.traceId ?? '';
     let waiting = request.span?.begin('wait');
@@ -205,7 +206,7 @@ export class QueryPool {
           startTimestampsHeader: request.header('x-prometheus-use-start-timestamps'),
           acceptHeader: request.header('accept'),
           federatedLabels,
-          subqueryStepMs: globals.subqueryStepMs,
+          subqueryStepMs,
           // Answers of remote read are compressed already.
           encoding: endpoint === 'remote_read' ? 'identity' : chooseEncoding(request.header('accept-encoding')),
           receivedMs,
@@ -280,10 +281,11 @@ export class QueryPool {
       patienceMs: kind === 'quick-rule' ? quickMsMax : undefined,
       queuedMs: 0,
     };
+    const subqueryStepMs = await this.#options.globals.subqueryStepMs();
     let answers: (TypedResult | 'slow')[];
     try {
       answers = await this.#run({ kind, tenant }, logged, ({ peer }, memoryLimit) =>
-        peer.call('evaluate', { ...call, memoryLimit, subqueryStepMs: this.#options.globals.subqueryStepMs }),
+        peer.call('evaluate', { ...call, memoryLimit, subqueryStepMs }),
       );
     } catch (error) {
       if (hasCode(error, 'MEMORY_REFUSED'))
@@ -307,6 +309,11 @@ export class QueryPool {
 
   metricNames(tenants: Tenants): Promise<string[]> {
     return this.#report(tenants, ({ peer }, id) => peer.call('metricNames', { id, tenants }));
+  }
+
+  /** Whether any tenant has a series with all these labels, at any time. Data that can't be read counts as none. */
+  hasSeries({ pairs }: Labels): Promise<boolean> {
+    return this.#report('all', ({ peer }, id) => peer.call('hasSeries', { id, pairs }));
   }
 
   #report<Answer>(tenants: Tenants, ask: (thread: QueryThread, id: number) => Promise<Answer>): Promise<Answer> {

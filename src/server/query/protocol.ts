@@ -112,6 +112,7 @@ export type QueryHandlers = {
   readonly usageReport: (call: { readonly id: number; readonly order: ReportOrder }) => Promise<UsagePage>;
   /** Of all times, and of the whole cluster. Throws READ_INCOMPLETE if some may be missing. */
   readonly metricNames: (call: Pick<QueryCall, 'id' | 'tenants'>) => Promise<string[]>;
+  readonly hasSeries: (call: { readonly id: number; readonly pairs: readonly string[] }) => Promise<boolean>;
 };
 
 /** Calls that the main thread serves for a query worker. */

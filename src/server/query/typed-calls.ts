@@ -63,6 +63,10 @@ interface Batch {
   close(): void;
 }
 
+/** Those warnings of a session that tell of samples which are known to be missing. A single node has no others. */
+export const lacksOf = (session: Session): readonly string[] =>
+  session instanceof ClusterSession ? session.lacks() : session.warnings();
+
 export class TypedCalls {
   readonly #host: TypedCallsHost;
   /** Parsing, with its regular expressions, is most of the work of a rule that finds no series. */
@@ -192,7 +196,7 @@ export class TypedCalls {
         throw new TimbalaError('READ_INCOMPLETE', session.warnings().join('; '));
       }
       const isForOthers = isFirst && session instanceof ClusterSession && session.leaveDamageToOthers();
-      const [lack] = session instanceof ClusterSession ? session.lacks() : session.warnings();
+      const [lack] = lacksOf(session);
       if (!isForOthers)
         return {
           ...packSamples(value, session.warnings().length > 0, this.#host.rulesBytesMax),

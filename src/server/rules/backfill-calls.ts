@@ -21,6 +21,7 @@ import { parseGlobal } from '../../rules/settings/index.ts';
 export interface BackfillOrder extends BackfillCall {
   /** `global` and the groups of the tenant, in the same order at each call. */
   readonly documents: readonly DocumentText[];
+  readonly hasShortOffset: boolean;
   readonly nowMs: number;
   /** What is in force for the tenant. `--retention` is an entry without matchers. */
   readonly kept: Pick<TenantLimits, 'drop' | 'retention'>;
@@ -30,8 +31,8 @@ export interface BackfillOrder extends BackfillCall {
 let parsed = new Map<string, GroupDefinition | undefined>();
 
 /** Without those that can't be read, which the worker that runs rules reports. */
-function groupsOf(documents: readonly DocumentText[]): RuleGroup[] {
-  const global = parseGlobal(documents.find(({ name }) => name === globalName)?.text ?? '', globalName);
+function groupsOf(documents: readonly DocumentText[], hasShortOffset: boolean): RuleGroup[] {
+  const global = parseGlobal(documents.find(({ name }) => name === globalName)?.text ?? '', globalName, hasShortOffset);
   const keyOf = ({ name, text }: DocumentText): string => `${name} ${text}`;
   parsed = new Map(documents.map((each) => [keyOf(each), parsed.get(keyOf(each)) ?? definitionOf(each)]));
   return [...parsed.values()].flatMap((definition) => (definition ? withGlobal(definition, global, '') : []));
@@ -48,10 +49,10 @@ function definitionOf({ name, text }: DocumentText): GroupDefinition | undefined
 
 /** Throws RULE_NOT_FOUND, and the errors of the mode. */
 export async function answerBackfill(
-  { mode, rule: name, position, startMs, endMs, documents, nowMs, kept }: BackfillOrder,
+  { mode, rule: name, position, startMs, endMs, documents, hasShortOffset, nowMs, kept }: BackfillOrder,
   storage: RuleStorage,
 ): Promise<BackfillPart | PreviewedPart> {
-  const all = groupsOf(documents).flatMap((group) =>
+  const all = groupsOf(documents, hasShortOffset).flatMap((group) =>
     group.rules.flatMap((rule) => (rule.kind === 'recording' ? { group, rule } : [])),
   );
   const found = all.filter(({ rule }) => rule.name === name);

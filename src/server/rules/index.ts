@@ -1,1 +1,2 @@
 export { RuleService } from './service.ts';
+export { UsualOffset } from './usual-offset.ts';

@@ -2,7 +2,7 @@
 import { hashText, secondMs } from '../../base/index.ts';
 import { groupDocumentName } from '../../documents/index.ts';
 import { defaultTenant } from '../../model/index.ts';
-import type { AlertQueue, GroupRunner } from '../../rules/index.ts';
+import { type AlertQueue, groupLabelNames, type GroupRunner } from '../../rules/index.ts';
 import { familiesOf, type MetricFamily, type MetricRow } from '../metrics/registry.ts';
 
 const ofGroups: readonly MetricRow<GroupRunner>[] = [
@@ -64,8 +64,8 @@ const ofAlertmanagers: readonly MetricRow<AlertQueue>[] = [
 /** These metrics belong to `default`, so they must not have the names that other tenants have chosen. */
 const groupLabels = ({ group }: GroupRunner): string[] =>
   group.tenant === defaultTenant
-    ? ['namespace', group.namespace, 'group', group.group]
-    : ['tenant', group.tenant, 'group', hashText(groupDocumentName(group)).slice(0, 16)];
+    ? [groupLabelNames.namespace, group.namespace, groupLabelNames.group, group.group]
+    : ['tenant', group.tenant, groupLabelNames.group, hashText(groupDocumentName(group)).slice(0, 16)];
 
 export const ruleFamilies = (runners: readonly GroupRunner[], queues: readonly AlertQueue[]): MetricFamily[] => [
   ...familiesOf(ofGroups, runners, groupLabels),

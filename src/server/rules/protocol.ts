@@ -24,6 +24,9 @@ export interface RulesState {
   readonly generatedLabels: readonly string[];
   /** Whether this node scrapes, and gives the series its external labels. */
   readonly storesExternalLabels: boolean;
+  /** As in usual-offset.ts. */
+  readonly hasShortOffset: boolean;
+  readonly clusterVersion: number;
   readonly forwardedTenants: readonly string[];
 }
 
@@ -50,6 +53,8 @@ export type RulesHandlers = {
   /** What is wrong on this node, as sentences. They name only the rules of these tenants. */
   readonly troubles: (tenants: Tenants) => string[];
   readonly delivery: (tenants: Tenants) => AlertDelivery;
+  /** Whether these tenants have a group for which no query offset is set. */
+  readonly usesUsualOffset: (tenants: Tenants) => boolean;
   /** What the rules of each tenant read. */
   readonly selectors: () => Map<string, PlainSelector[]>;
   readonly backfill: (order: BackfillOrder) => Promise<BackfillPart | PreviewedPart>;

@@ -19,8 +19,8 @@ export interface ScrapingSettings extends ScrapeSettings {
   /** Clients also ask a node that does not scrape for these. Undefined if the file has no valid ones. */
   readonly intervals: z.output<typeof intervalsShape> | undefined;
   readonly externalLabels: Labels['pairs'];
-  /** Whether scraped series get them. Alerts and federated series always do. */
-  readonly storesExternalLabels: boolean;
+  /** Whether scraped series get them. Undefined: as the cluster has chosen (label-choice.ts). */
+  readonly storesExternalLabels: boolean | undefined;
 }
 
 const top = { scrape_configs: list(jobShape), ...scrapeFileKeys };
@@ -34,7 +34,7 @@ export const scrapeSection: FileSection<ScrapingSettings> = {
       ...(isScraping ? scrapingAt(file, path, files) : { jobs: [], idle: [], unusable: [] }),
       intervals: intervalsShape.safeParse(file.valueAt(['global'])).data,
       externalLabels: parseGlobal(globalAt(file, files.variable), path).externalLabels.pairs,
-      storesExternalLabels: own('store_external_labels', timbala.store_external_labels) ?? true,
+      storesExternalLabels: own('store_external_labels', timbala.store_external_labels),
     };
   },
   check: async () => undefined,

@@ -9,6 +9,7 @@ import { createInlineChannel } from '../../ports/index.ts';
 import type { ListeningNode, NodeView } from '../feature.ts';
 import { TestLog } from '../../../test/fixtures/server/node.ts';
 import type { ScrapingSettings } from './section.ts';
+import { ClusterVersion } from '../cluster-version.ts';
 import { ScrapeService, type ScrapeServiceOptions } from './service.ts';
 
 test('a worker that keeps dying is a problem, until it has lived for ten minutes', async () => {
@@ -24,6 +25,8 @@ test('a worker that keeps dying is a problem, until it has lived for ten minutes
     log: new TestLog(),
     workers: { spawn },
     documents,
+    version: new ClusterVersion(false),
+    usualOffset: { noteScraping() {} },
     queries: {},
     forwarding: { onTenants() {} },
     members: new Members(),

@@ -26,7 +26,7 @@ test('a member that responds but does not tell its problems is one', () => {
   );
 });
 
-test('members that differ in storing external labels are a problem, also beside one that does not tell', () => {
+test('members that differ in storing external labels are a problem, and one that does not scrape counts as neither', () => {
   const nodesOf = (...values: (boolean | undefined)[]): unknown => {
     const members = values.map((value, index): MemberProblems => [
       `n${index}`,
@@ -35,7 +35,7 @@ test('members that differ in storing external labels are a problem, also beside 
     return problemsPage([], members, true).problems.map(({ nodes }) => nodes);
   };
   assert.deepEqual([nodesOf(false, false), nodesOf(true, undefined), nodesOf(false)], [[], [], []]);
-  assert.deepEqual([nodesOf(true, false, false), nodesOf(false, undefined)], [[['n1', 'n2']], [['n0']]]);
+  assert.deepEqual([nodesOf(true, false, false), nodesOf(false, undefined)], [[['n1', 'n2']], []]);
 });
 
 test('a member without authentication is named if another has it, and one that does not tell counts as neither', () => {

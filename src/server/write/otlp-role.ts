@@ -1,6 +1,7 @@
 // The OTLP worker: decompresses requests in OTLP or in the text format, and translates them to remote write. It has its
 // own thread, because a translation would delay the answers of the main thread and the syncs of the ingester, and query
 // workers may be busy for seconds.
+import { isDeepStrictEqual } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import type { OtlpBody, TextBody, TranslatedWrites, WriteBody } from '../../api/index.ts';
 import { hasCode, mib, nothingStored, RpcPeer, TimbalaError } from '../../base/index.ts';
@@ -16,23 +17,28 @@ export interface OtlpStart {
   readonly requestBytesMax: number;
   /** Limit for its translation. */
   readonly translationBytesMax: number;
-  readonly settings: OtlpSettings;
   readonly scrapeModule: WebAssembly.Module;
 }
 
 export type UntranslatedBody = OtlpBody | TextBody;
 
+interface TranslationCall {
+  readonly body: UntranslatedBody;
+  /** A reload may change them. */
+  readonly settings: OtlpSettings;
+}
+
 export type OtlpHandlers = {
-  readonly translate: (body: UntranslatedBody) => Promise<TranslatedWrites>;
+  readonly translate: (call: TranslationCall) => Promise<TranslatedWrites>;
 };
 
 export async function startOtlpRole({ start, channel, ports }: RoleContext): Promise<void> {
-  const { requestBytesMax, translationBytesMax, settings, scrapeModule } = start as OtlpStart;
+  const { requestBytesMax, translationBytesMax, scrapeModule } = start as OtlpStart;
   const key = new Uint8Array(scrapeKeyBytes);
   ports.random.fill(key);
   const texts = new KnownTexts(scrapeModule, key, requestBytesMax);
-  const labels = new LabelCache(requestBytesMax, settings);
-  const translate = async (body: UntranslatedBody): Promise<TranslatedWrites> => {
+  let labels = new LabelCache(requestBytesMax);
+  const translate = async ({ body, settings }: TranslationCall): Promise<TranslatedWrites> => {
     const { buffer, lengthBytes, encoding, isCompressed } = body;
     const sent = new Uint8Array(buffer, 0, lengthBytes);
     if (lengthBytes > requestBytesMax) throw tooLarge(requestBytesMax);
@@ -42,6 +48,7 @@ export async function startOtlpRole({ start, channel, ports }: RoleContext): Pro
         texts.translate(request, body.terms) ?? (await translateText(request, body.terms, translationBytesMax));
       return { bodies: bodies.map((each) => share(each, 1)), pointsCount: samplesCount, refusals: [] };
     }
+    if (!isDeepStrictEqual(settings, labels.settings)) labels = new LabelCache(requestBytesMax, settings);
     const message = encoding === 'json' ? protobufOfJson(request) : request;
     const { bodies, pointsCount, refusals } = translateOtlp(message, translationBytesMax, labels);
     return {

@@ -37,12 +37,16 @@ function bodyOf(sizeBytes: number): OtlpBody {
 }
 
 test('requests wait while earlier translations use too much memory', async () => {
-  const otlp = new OtlpWorker(workers, clock, {
-    logLevel: 'warn',
-    requestBytesMax: 64 * kib,
-    settings: usualOtlpSettings,
-    scrapeModule: loadTestModule('scrape'),
-  });
+  const otlp = new OtlpWorker(
+    workers,
+    clock,
+    {
+      logLevel: 'warn',
+      requestBytesMax: 64 * kib,
+      scrapeModule: loadTestModule('scrape'),
+    },
+    () => usualOtlpSettings,
+  );
   const writing: (() => void)[] = [];
   const write = ({ pointsCount }: TranslatedWrites): Promise<number> =>
     new Promise((resolve) => writing.push(() => resolve(pointsCount)));
@@ -62,12 +66,16 @@ test('requests wait while earlier translations use too much memory', async () =>
 });
 
 test('a request over the limit is refused, whether compressed or not', async () => {
-  const otlp = new OtlpWorker(workers, clock, {
-    logLevel: 'warn',
-    requestBytesMax: 64 * kib,
-    settings: usualOtlpSettings,
-    scrapeModule: loadTestModule('scrape'),
-  });
+  const otlp = new OtlpWorker(
+    workers,
+    clock,
+    {
+      logLevel: 'warn',
+      requestBytesMax: 64 * kib,
+      scrapeModule: loadTestModule('scrape'),
+    },
+    () => usualOtlpSettings,
+  );
   await assert.rejects(
     otlp.translate(bodyOf(65 * kib), async () => undefined),
     { code: 'WIRE_TOO_LARGE' },
@@ -76,12 +84,16 @@ test('a request over the limit is refused, whether compressed or not', async () 
 });
 
 test('if the worker dies, its request fails and the next request starts another worker', async () => {
-  const otlp = new OtlpWorker(workers, clock, {
-    logLevel: 'warn',
-    requestBytesMax: 64 * kib,
-    settings: usualOtlpSettings,
-    scrapeModule: loadTestModule('scrape'),
-  });
+  const otlp = new OtlpWorker(
+    workers,
+    clock,
+    {
+      logLevel: 'warn',
+      requestBytesMax: 64 * kib,
+      scrapeModule: loadTestModule('scrape'),
+    },
+    () => usualOtlpSettings,
+  );
   const countPoints = async ({ pointsCount }: TranslatedWrites): Promise<number> => pointsCount;
   started.length = 0;
   const lost = otlp.translate(bodyOf(1), countPoints);
@@ -94,12 +106,16 @@ test('if the worker dies, its request fails and the next request starts another 
 });
 
 test('the worker ends after an hour without a request', async () => {
-  const otlp = new OtlpWorker(workers, clock, {
-    logLevel: 'warn',
-    requestBytesMax: 64 * kib,
-    settings: usualOtlpSettings,
-    scrapeModule: loadTestModule('scrape'),
-  });
+  const otlp = new OtlpWorker(
+    workers,
+    clock,
+    {
+      logLevel: 'warn',
+      requestBytesMax: 64 * kib,
+      scrapeModule: loadTestModule('scrape'),
+    },
+    () => usualOtlpSettings,
+  );
   started.length = 0;
   const startedCounts: number[] = [];
   for (const pauseMs of [0, 59 * minuteMs, 59 * minuteMs, hourMs]) {

@@ -4,6 +4,7 @@
 import { reportIfBug } from '../../base/index.ts';
 import type { TranslatedWrites, WriteTranslator } from '../../api/index.ts';
 import type { Clock, Workers } from '../../ports/index.ts';
+import type { OtlpSettings } from '../../wire/index.ts';
 import { threadIdleMsMax } from '../bounds.ts';
 import { OnDemandWorker } from '../on-demand-worker.ts';
 import type { OtlpHandlers, OtlpStart, UntranslatedBody } from './otlp-role.ts';
@@ -13,6 +14,7 @@ const translationGrowthMax = 4;
 
 export class OtlpWorker implements WriteTranslator<UntranslatedBody> {
   readonly #start: OtlpStart;
+  readonly #settings: () => OtlpSettings;
   readonly #worker: OnDemandWorker<OtlpHandlers>;
   /** Settles when the next request may be translated. */
   #turn: Promise<unknown> = Promise.resolve();
@@ -20,7 +22,13 @@ export class OtlpWorker implements WriteTranslator<UntranslatedBody> {
   #heldBytes = 0;
   #onRelease: () => void = () => undefined;
 
-  constructor(workers: Workers, clock: Clock, start: Omit<OtlpStart, 'translationBytesMax'>) {
+  constructor(
+    workers: Workers,
+    clock: Clock,
+    start: Omit<OtlpStart, 'translationBytesMax'>,
+    settings: () => OtlpSettings,
+  ) {
+    this.#settings = settings;
     this.#start = { ...start, translationBytesMax: translationGrowthMax * start.requestBytesMax };
     this.#worker = new OnDemandWorker({
       name: 'OTLP worker',
@@ -51,7 +59,7 @@ export class OtlpWorker implements WriteTranslator<UntranslatedBody> {
         this.#onRelease = resolve;
       });
     }
-    const translated = await this.#worker.use((peer) => peer.call('translate', body));
+    const translated = await this.#worker.use((peer) => peer.call('translate', { body, settings: this.#settings() }));
     const sizeBytes = translated.bodies.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0);
     this.#heldBytes += sizeBytes;
     return { translated, sizeBytes };

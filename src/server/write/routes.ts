@@ -1,5 +1,7 @@
 // The routes that store samples.
-import { importTextHandler, otlpHandler, writeHandler } from '../../api/index.ts';
+import { importTextHandler, otlpHandler, writeHandler, type WriteQueue } from '../../api/index.ts';
+import { protocolHeader } from '../../model/index.ts';
+import type { HttpHandler } from '../../ports/index.ts';
 import { writeBodyBytesMax, writeRetryAfterSeconds } from '../bounds.ts';
 import { noAnswer, type NodeRoute, plainAnswer, protobufType, route, withTenancy } from '../route.ts';
 import type { NodeServices } from '../services.ts';
@@ -8,17 +10,35 @@ const limits = { bodyBytesMax: writeBodyBytesMax, retryAfterSeconds: writeRetryA
 const remoteWrite = { isFollowed: true, isForSenders: true, bodyType: protobufType, ...noAnswer };
 const textFormat = { isFollowed: true, parameters: 'extra_label timestamp', bodyType: 'text/plain', ...noAnswer };
 
-export function writeRoutes({ queue, otlp, writeReport, ports }: NodeServices): NodeRoute[] {
-  const write = writeHandler(queue, limits, writeReport);
+export function writeRoutes({ queue, otlp, writeReport, ports, usualOffset }: NodeServices): NodeRoute[] {
+  const watched: WriteQueue = {
+    pause: () => queue.pause(),
+    takeBuffer: (lengthBytes) => queue.takeBuffer(lengthBytes),
+    giveBuffer: (buffer) => queue.giveBuffer(buffer),
+    async write(body, span) {
+      const result = await queue.write(body, span);
+      if ('outcome' in result && result.outcome.samplesCount > 0) await usualOffset.notePush(body);
+      return result;
+    },
+  };
+  const [ofSender, ofCommand] = [writeHandler(watched, limits, writeReport), writeHandler(queue, limits, writeReport)];
+  // An import may end with current samples too, but no rule has to wait for further ones.
+  const write: HttpHandler = (request) => (request.header(protocolHeader) ? ofCommand : ofSender)(request);
   const translating = { queue, translator: otlp, limits, observer: writeReport };
   const importText = importTextHandler(translating, () => ports.clock.nowMs());
   return withTenancy('one', [
     route('write', 'POST /api/v1/write', 'Stores samples: remote write 1.0 and 2.0', write, remoteWrite),
     route('write', 'POST /write', 'The same as /api/v1/write', write, remoteWrite),
-    route('write', 'POST /api/v1/otlp/v1/metrics', 'Stores OpenTelemetry metrics (OTLP)', otlpHandler(translating), {
-      ...remoteWrite,
-      answerType: protobufType,
-    }),
+    route(
+      'write',
+      'POST /api/v1/otlp/v1/metrics',
+      'Stores OpenTelemetry metrics (OTLP)',
+      otlpHandler({ ...translating, queue: watched }),
+      {
+        ...remoteWrite,
+        answerType: protobufType,
+      },
+    ),
     route('write', 'POST PUT /api/v1/import/prometheus', 'Stores samples in the text format', importText, textFormat),
     route(
       'write',

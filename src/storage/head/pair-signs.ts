@@ -48,6 +48,8 @@ export class PairSigns {
         Array.from(pairsOfName(lane, name).subarray(0, 2), (pair) => labelOf(lane, pair)[1]),
       );
       if (new Set(values).size < 2) return false;
+      // Queries unite numbered pods without being told, and those that differ otherwise are shards.
+      if (name === 'prometheus_replica' && values.every((value) => /\d$/.test(value))) return false;
       const counts = [
         liveCount,
         this.#sum((lane) => pairsOfName(lane, name).reduce((sum, pair) => sum + lane.pairSeriesCount(pair), 0)),

@@ -1,5 +1,5 @@
 // The parts that a query could not read: damaged ones, and moved ones while their bucket is away. The query leaves out what cannot be read,
-// and its answer contains a warning. A query over a year therefore does not fail because of one lost sector.
+// and reports it. Its caller then asks other copies, fails, or passes a partial answer on to a client that has asked for one.
 //
 // Only queries use this. When replicas compare or copy samples, they must not take damage for missing samples.
 import { errorMessage, hasCode } from '../../base/index.ts';

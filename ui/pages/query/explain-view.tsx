@@ -1,7 +1,7 @@
 // Why a query takes as long as it does: what each part of it read and gave, and where the time of the request went, on all nodes.
 import { Fragment } from 'preact';
 import { useLoaded } from '../../base/loaded.ts';
-import { ApiFailure, ask, askByForm, nodeNowMs } from '../../base/node-api.ts';
+import { ApiFailure, ask, askByForm, evenIfPartial, nodeNowMs } from '../../base/node-api.ts';
 import { shortNumber } from '../../base/numbers.ts';
 import { selectorOf } from '../../base/series.ts';
 import { windowOf } from '../../base/time-window.ts';
@@ -47,7 +47,7 @@ async function explain(
     // All is evaluated, and one series is sent: the result is shown by the other views.
     const parameters = { query: expression, ...range, explain: 'true', limit: 1 };
     const headers = { traceparent: `00-${traceId}-${randomHex(8)}-00` };
-    const { data } = await askByForm<Answer>('query_range', parameters, signal, headers);
+    const { data } = await askByForm<Answer>('query_range', { ...parameters, ...evenIfPartial }, signal, headers);
     const way = user.peek()?.series
       ? undefined
       : await ask<Pick<Explained, 'spans'>>(`status/trace/${traceId}`, {}, signal);

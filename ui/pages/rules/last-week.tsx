@@ -1,7 +1,7 @@
 // What an alerting rule would have done in the last week, by one range query of its expression.
 import type { ShownAlertingRule, ShownGroup } from '../../../src/api/rule-pages.ts';
 import { useLoaded } from '../../base/loaded.ts';
-import { askByForm, nodeNowMs } from '../../base/node-api.ts';
+import { askByForm, evenIfPartial, nodeNowMs } from '../../base/node-api.ts';
 import { type Labels, type QueryData, selectorOf, seriesOf } from '../../base/series.ts';
 import { zone } from '../../base/settings.ts';
 import { formatDuration, formatTime } from '../../base/time.ts';
@@ -24,7 +24,7 @@ const firedS = ({ episodes }: Row): number => episodes.reduce((sum, { fromS, toS
 
 async function load(rule: ShownAlertingRule, stepS: number, tenant: string | undefined, signal: AbortSignal) {
   const endS = Math.floor(nodeNowMs() / 1000 / stepS) * stepS;
-  const range = { query: rule.query, start: endS - weekS, end: endS, step: stepS, limit: seriesMax };
+  const range = { query: rule.query, start: endS - weekS, end: endS, step: stepS, limit: seriesMax, ...evenIfPartial };
   const { data, warnings } = await askByForm<QueryData>(
     'query_range',
     range,

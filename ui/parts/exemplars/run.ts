@@ -1,6 +1,6 @@
 // The exemplars of the series that the expressions of a graph select.
 import { type Loaded, useLoaded } from '../../base/loaded.ts';
-import { askByForm } from '../../base/node-api.ts';
+import { askByForm, evenIfPartial } from '../../base/node-api.ts';
 import { type Labels, parseValue } from '../../base/series.ts';
 import type { TimeWindow } from '../../base/time-window.ts';
 import type { Exemplar } from '../graph/exemplars.ts';
@@ -30,7 +30,7 @@ export function useExemplarRun({ frame, outcomes }: Run<TimeWindow>): Loaded<Exe
     const range = { start: frame.startS, end: frame.endS };
     const ask = async (query: string) => ({
       query,
-      ...(await askByForm<Answered | null>('query_exemplars', { query, ...range }, signal)),
+      ...(await askByForm<Answered | null>('query_exemplars', { query, ...range, ...evenIfPartial }, signal)),
     });
     const answers = await Promise.all(queries.map(ask));
     const bySeries = new Map<string, SeriesExemplars>();

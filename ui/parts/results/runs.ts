@@ -1,6 +1,6 @@
 // Sends PromQL expressions to the node, all at once. One that fails does not take the others along.
 import type { CsvSample } from '../../base/csv.ts';
-import { ApiFailure, askByForm, type Parameters } from '../../base/node-api.ts';
+import { ApiFailure, askByForm, evenIfPartial, type Parameters } from '../../base/node-api.ts';
 import { type QueryData, type Series, seriesOf } from '../../base/series.ts';
 
 export interface Outcome {
@@ -42,7 +42,7 @@ async function outcomeOf(
   try {
     const { data, warnings, infos } = await askByForm<QueryData>(
       path,
-      { query: expression, ...parameters },
+      { query: expression, ...evenIfPartial, ...parameters },
       signal,
       tenant ? { 'x-scope-orgid': tenant } : {},
     );

@@ -1,0 +1,89 @@
+// Whether scraped series get the external labels, if the file does not say. Prometheus's own series lack them, so its rules and dashboards
+// expect that. But a cluster that already has series with these labels must continue them. It looks once, before it first scrapes with
+// external labels, and keeps its choice as a fact. So later pushes and imports change no series.
+import { errorMessage, reportIfBug, secondMs } from '../../base/index.ts';
+import { type DocumentSet, factChange, globalName, hasFact } from '../../documents/index.ts';
+import { type Labels, since } from '../../model/index.ts';
+import { type Clock, type Log, StartGrace, type Timer } from '../../ports/index.ts';
+import type { ClusterVersion } from '../cluster-version.ts';
+
+export interface LabelChoiceOptions {
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly documents: DocumentSet;
+  readonly version: ClusterVersion;
+  /** Those that scraped series would get. */
+  storableLabels(): Promise<Labels>;
+  /** Whether any tenant has a series with all these labels, at any time. */
+  hasSeries(labels: Labels): Promise<boolean>;
+  /** As in DocumentSpread. */
+  spread(change: () => Promise<void>): Promise<void>;
+}
+
+export class LabelChoice {
+  /** Why the last look has failed. */
+  hindrance = '';
+  readonly #options: LabelChoiceOptions;
+  readonly #onChoice: () => void;
+  /** The last text of `global` that had no labels to choose about. */
+  #plainText = '';
+  #isLooking = false;
+  #retry: Timer | 'stopped' | undefined;
+  #grace: StartGrace | undefined;
+
+  constructor(options: LabelChoiceOptions, onChoice: () => void) {
+    this.#options = options;
+    this.#onChoice = onChoice;
+  }
+
+  get #text(): string {
+    return this.#options.documents.get(globalName)?.text ?? '';
+  }
+
+  get #fact(): boolean | undefined {
+    const { documents } = this.#options;
+    if (hasFact(documents, 'external-labels-stored')) return true;
+    return hasFact(documents, 'external-labels-omitted') ? false : undefined;
+  }
+
+  /** Undefined: it is being found out, and `onChoice` follows. Members of release 0.8.0 always store the labels. */
+  stores(): boolean | undefined {
+    if (this.#options.version.current < since.defaultsFromFacts) return true;
+    const choice = this.#fact ?? (this.#text === this.#plainText ? false : undefined);
+    if (choice === undefined && !this.#isLooking) void this.#look();
+    return choice;
+  }
+
+  async #look(): Promise<void> {
+    const { clock, log, documents, storableLabels, hasSeries, spread } = this.#options;
+    const text = this.#text;
+    const end = (): void => {
+      this.#isLooking = false;
+      this.#onChoice();
+    };
+    this.#isLooking = true;
+    try {
+      const labels = await storableLabels();
+      if (labels.size === 0) this.#plainText = text;
+      else {
+        const fact = (await hasSeries(labels)) ? 'external-labels-stored' : 'external-labels-omitted';
+        // Another member may have chosen meanwhile, and the series that were found may be its first scrapes.
+        await spread(() => documents.change(() => (this.#fact === undefined ? [factChange(fact)] : [])));
+        log.info('external-labels-chosen', { areStored: this.#fact === true });
+      }
+      end();
+    } catch (error) {
+      reportIfBug(error);
+      if (this.#retry === 'stopped') return;
+      this.hindrance = errorMessage(error);
+      const level = (this.#grace ??= new StartGrace(clock)).newLevel();
+      if (level) log[level]('external-labels-not-chosen', { reason: this.hindrance });
+      this.#retry = clock.setTimer(secondMs, end);
+    }
+  }
+
+  stop(): void {
+    if (this.#retry !== 'stopped') this.#retry?.cancel();
+    this.#retry = 'stopped';
+  }
+}
