@@ -89,6 +89,7 @@ export const nightlyStages = (seed) => [
     `sim calm ${seed} 50`,
     `sim retention ${seed} 50`,
     `trial cluster floor ${seed}`,
+    'trial cluster closing',
     `trial life ${seed} 10`,
     `sim rules ${seed} 200`,
     `sim scrape ${seed} 300`,

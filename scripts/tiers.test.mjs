@@ -46,7 +46,10 @@ test('every course of faults is in a tier', () => {
   const nightly = trialCommands.filter(([name]) => name === 'cluster').map(([, course]) => course);
   assert.match(read('test/cluster/cluster.long.test.ts'), /'brief'/);
   assert.match(read('test/cluster/upgrade.long.test.ts'), /'brief-upgrade'/);
-  assert.deepEqual(new Set([...Object.keys(courses), 'distance']), new Set(['brief', 'brief-upgrade', ...nightly]));
+  assert.deepEqual(
+    new Set([...Object.keys(courses), 'distance', 'closing']),
+    new Set(['brief', 'brief-upgrade', ...nightly]),
+  );
 });
 
 test('every file with tests is in a tier', () => {

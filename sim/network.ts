@@ -54,7 +54,7 @@ export class SimNetwork {
       listen: async (address, onStream) => this.#listen(address, onStream),
       connect: (to, handlers) => this.#connect({ host, port: ++this.#lastPort }, to, handlers),
       resolve: async (name) => [name],
-      isCertifiedFor: () => true,
+      protect: async () => {},
     };
   }
 

@@ -17,7 +17,7 @@ export const trials: Readonly<Record<string, Trial>> = {
   },
   cluster: {
     entry: 'cluster/main.ts',
-    usage: '[COURSE [SEED [FAULT]] | distance [SLICES]]',
+    usage: '[COURSE [SEED [FAULT]] | distance [SLICES] | closing [BEGINNING]]',
     proves:
       'no acknowledged sample is lost while nodes are killed, stuck, cut off, far apart, wiped, overloaded or upgraded',
   },

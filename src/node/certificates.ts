@@ -5,11 +5,12 @@
 // in this node's own files.
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { dayMs, errorMessage, TimbalaError } from '../base/index.ts';
+import { errorMessage, reportIfBug, TimbalaError } from '../base/index.ts';
+import type { Certificates, OwnCertificates, PeerCertificates, Validity } from '../ports/index.ts';
 
 const certificateBlock = /-----BEGIN (?:X509 )?CERTIFICATE-----[^-]+-----END (?:X509 )?CERTIFICATE-----/g;
-/** A certificate that expires within this time gives a warning. */
-const renewalMs = 14 * dayMs;
+/** The extended key usages for servers and for clients. Every member is both. */
+const usages = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' };
 
 /** All certificates in a PEM text. `what` names the text in errors. Throws PEER_TLS if there is none. */
 export function parseCertificates(pem: string, what: string): readonly [X509Certificate, ...X509Certificate[]] {
@@ -23,7 +24,7 @@ export function parseCertificates(pem: string, what: string): readonly [X509Cert
 }
 
 /** Throws PEER_TLS if the key is invalid, or does not belong to the certificate. */
-export function checkKey(pem: string, certificate: X509Certificate, what: string): void {
+function checkKey(pem: string, certificate: X509Certificate, what: string): void {
   let isItsKey: boolean;
   try {
     isItsKey = certificate.checkPrivateKey(createPrivateKey(pem));
@@ -42,6 +43,11 @@ function isForHosts({ subjectAltName }: X509Certificate): boolean {
 const isFor = (certificate: X509Certificate, host: string): boolean =>
   (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host)) !== undefined;
 
+const validityOf = ({ validFromDate, validToDate }: X509Certificate): Validity => ({
+  fromMs: validFromDate.getTime(),
+  toMs: validToDate.getTime(),
+});
+
 export class Authority {
   readonly #own: X509Certificate;
   readonly #signers: readonly X509Certificate[];
@@ -58,9 +64,21 @@ export class Authority {
     this.#known = new Set(authorities.map(({ fingerprint256 }) => fingerprint256));
   }
 
+  /** There are several while an authority is being renewed with the same key. */
+  #signersOf(certificate: X509Certificate): X509Certificate[] {
+    return this.#signers.filter((signer) => certificate.checkIssued(signer) && certificate.verify(signer.publicKey));
+  }
+
   #hasSigned(certificate: X509Certificate): boolean {
-    if (this.#known.has(certificate.fingerprint256)) return true;
-    return this.#signers.some((signer) => certificate.checkIssued(signer) && certificate.verify(signer.publicKey));
+    return this.#known.has(certificate.fingerprint256) || this.#signersOf(certificate).length > 0;
+  }
+
+  /** Of the authority that ends first, on the way from a certificate to its root. */
+  #validityAbove(certificate: X509Certificate, depthLeft = this.#signers.length): Validity | undefined {
+    const [signer] = this.#signersOf(certificate).sort((a, b) => validityOf(b).toMs - validityOf(a).toMs);
+    if (!signer || signer === certificate || depthLeft === 0) return undefined;
+    const [own, above] = [validityOf(signer), this.#validityAbove(signer, depthLeft - 1)];
+    return above && above.toMs < own.toMs ? above : own;
   }
 
   /** Why a peer's certificate does not prove that it is the node at `host`. Undefined if it does. */
@@ -73,12 +91,17 @@ export class Authority {
     return `its certificate was signed by "${issuer}": ${rule}`;
   }
 
-  isOwnFor(host: string): boolean {
-    return isFor(this.#own, host);
+  get own(): OwnCertificates {
+    const own = this.#own;
+    return {
+      validity: validityOf(own),
+      authorityValidity: this.#validityAbove(own),
+      doubts: this.#doubts(),
+      isFor: (host) => isFor(own, host),
+    };
   }
 
-  /** Problems of this node's certificate because of which peers may refuse it, now or later, each with a remedy. */
-  doubts(nowMs: number): string[] {
+  #doubts(): string[] {
     const own = this.#own;
     const doubts: string[] = [];
     if (own.ca && isForHosts(own)) {
@@ -89,12 +112,35 @@ export class Authority {
     if (!this.#hasSigned(own)) {
       doubts.push('the certificate of this node is not signed by a CA in --peer-tls-ca; other nodes may reject it');
     }
-    const [fromMs, toMs] = [Date.parse(own.validFrom), Date.parse(own.validTo)];
-    if (nowMs < fromMs)
-      doubts.push(`the certificate of this node is not valid before ${own.validFrom}; check the clock`);
-    if (nowMs > toMs - renewalMs) {
-      doubts.push(`the certificate of this node is valid only until ${own.validTo}; renew it, and restart the node`);
-    }
     return doubts;
   }
 }
+
+function checkOwn(texts: PeerCertificates, paths: PeerCertificates): OwnCertificates {
+  const named = `--peer-tls-cert ${paths.certificate}`;
+  const authorities = parseCertificates(texts.authority, `--peer-tls-ca ${paths.authority}`);
+  const chain = parseCertificates(texts.certificate, named);
+  checkKey(texts.key, chain[0], `--peer-tls-key ${paths.key}`);
+  // A certificate without the extension may be used for anything.
+  const allowed = chain[0].keyUsage as readonly string[] | undefined;
+  for (const [name, usage] of Object.entries(usages)) {
+    if (!allowed || allowed.includes(usage)) continue;
+    const remedy = 'Have it issued with both serverAuth and clientAuth';
+    throw new TimbalaError(
+      'PEER_TLS',
+      `${named}: the certificate lacks the usage ${name}, so other members would refuse it. ${remedy}`,
+    );
+  }
+  return new Authority(authorities, chain).own;
+}
+
+export const certificates: Certificates = {
+  checkOwn,
+  validitiesIn(pem) {
+    try {
+      return parseCertificates(pem, 'a text').map(validityOf);
+    } catch (error) {
+      return reportIfBug(error) ?? [];
+    }
+  },
+};

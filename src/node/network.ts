@@ -1,4 +1,4 @@
-// The real network: UDP with node:dgram, TCP with node:net, and TLS with node:tls. Open sockets keep the process alive.
+// The real network: UDP with node:dgram, TCP with node:net, and TLS by tls-sockets.ts. Open sockets keep the process alive.
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { connect, createServer, isIP, isIPv6, type Server, type Socket as TcpSocket } from 'node:net';
 import { once } from 'node:events';
@@ -12,8 +12,9 @@ import type {
   NetworkStream,
   StreamHandlers,
   StreamListener,
+  StreamProtection,
 } from '../ports/index.ts';
-import { Authority, parseCertificates } from './certificates.ts';
+import type { Authority } from './certificates.ts';
 
 /** Bursts of gossip exceed the default of the kernel, which is 212 KB on Linux. */
 const receiveBufferBytes = 2 * 1024 * 1024;
@@ -25,20 +26,16 @@ const receiveBufferBytes = 2 * 1024 * 1024;
 export const lingerMs = 5_000;
 /** Limit of accepted connections for one listener, with those whose TLS handshake has not ended. */
 const acceptedMax = 2_048;
-/** Time limit for a TLS handshake. */
-export const handshakeMs = 5_000;
-
-/** PEM texts. Both sides of a stream need a certificate of the authority; `certificateFault` checks the host in it. */
-export interface StreamSecurity {
-  readonly key: string;
-  readonly certificate: string;
-  readonly authority: string;
-}
 
 /** Creates sockets with node:net or node:tls. */
 interface Sockets {
-  /** Undefined without TLS. */
+  /** Undefined without certificates. */
   readonly authority?: Authority;
+  /** The code of a failed handshake. */
+  readonly failureCode?: 'PEER_TLS' | 'PEER_KEY';
+  /** After a failed handshake, a plain socket is tried. */
+  readonly allowsPlain?: boolean;
+  set?(protection: StreamProtection): void;
   connect(to: NetworkAddress): TcpSocket;
   createServer(onSocket: (socket: TcpSocket) => void): Server;
 }
@@ -48,42 +45,24 @@ const plainSockets: Sockets = {
   createServer: (onSocket) => createServer(onSocket),
 };
 
-async function securedSockets({ key, certificate: cert, authority: ca }: StreamSecurity): Promise<Sockets> {
-  // Node would take an empty authority for all that browsers trust.
-  const authorities = parseCertificates(ca, 'the peer CA certificate');
-  const authority = new Authority(authorities, parseCertificates(cert, 'the peer certificate'));
-  // Loaded only if it is used: most nodes run without TLS.
-  const tls = await import('node:tls');
-  const common = { key, cert, ca, minVersion: 'TLSv1.3' } as const;
-  try {
-    tls.createSecureContext(common);
-  } catch (cause) {
-    const message = `the certificate, key and CA do not match, or are not in PEM format: ${errorMessage(cause)}`;
-    throw new TimbalaError('PEER_TLS', message, { cause });
-  }
-  return {
-    authority,
-    // Peers are reached by IP address. Their certificate is checked later, when the peer has sent its name.
-    connect: ({ host, port }) => tls.connect({ ...common, host, port, checkServerIdentity: () => undefined }),
-    createServer: (onSocket) => {
-      const mutual = { requestCert: true, rejectUnauthorized: true, handshakeTimeout: handshakeMs };
-      const server = tls.createServer({ ...common, ...mutual }, onSocket);
-      // Node reports a handshake that takes too long, but leaves its socket open.
-      return server.on('tlsClientError', (_error, socket) => socket.destroy());
-    },
-  };
-}
-
 function bindFailed(what: string, { host, port }: NetworkAddress, cause: unknown): TimbalaError {
   const message = `${what} ${host}:${port}: ${errorMessage(cause)}; choose another address`;
   return new TimbalaError('NETWORK_BIND_FAILED', message, { cause });
 }
 
-function streamFailure(cause: NodeJS.ErrnoException & { reason?: string }, socket: TcpSocket): TimbalaError {
+function streamFailure(
+  cause: NodeJS.ErrnoException & { reason?: string },
+  socket: TcpSocket,
+  { failureCode = 'PEER_TLS' }: Sockets,
+): TimbalaError {
   const { code = '', message, reason = message } = cause;
-  if (message.includes('wrong version number')) return new TimbalaError('PEER_TLS', 'it uses no TLS', { cause });
+  if (message.includes('wrong version number')) return new TimbalaError(failureCode, 'it uses no TLS', { cause });
   if (code.startsWith('ERR_SSL_') || code === 'EPROTO' || (socket as TLSSocket).authorizationError)
-    return new TimbalaError('PEER_TLS', reason, { cause });
+    return new TimbalaError(
+      failureCode,
+      failureCode === 'PEER_KEY' ? 'it does not have the key of this node' : reason,
+      { cause },
+    );
   if (code === 'ECONNREFUSED') return new TimbalaError('NETWORK_REFUSED', message, { cause });
   return new TimbalaError(['ECONNRESET', 'EPIPE'].includes(code) ? 'NETWORK_RESET' : 'NETWORK_FAILED', message, {
     cause,
@@ -114,29 +93,45 @@ class UdpDatagrams implements DatagramSocket {
 }
 
 class TcpStream implements NetworkStream {
-  readonly #socket: TcpSocket;
-  /** Undefined without TLS. */
-  readonly #authority: Authority | undefined;
+  #socket: TcpSocket;
+  readonly #sockets: Sockets;
+  /** Bytes that were written while it is not known whether the stream will be plain. */
+  #held: Uint8Array[] | undefined;
   #isClosed = false;
   #unsentWrites = 0;
   readonly #onWritten = (): void => {
     this.#unsentWrites--;
   };
 
-  constructor(socket: TcpSocket, authority: Authority | undefined) {
+  constructor(socket: TcpSocket, sockets: Sockets) {
     this.#socket = socket;
-    this.#authority = authority;
-    socket.setNoDelay(true);
+    this.#sockets = sockets;
+  }
+
+  /** Attaches when the handshake has succeeded. If it fails, the stream continues on a plain socket. */
+  attachOrFallBack(handlers: StreamHandlers, to: NetworkAddress): void {
+    const [secured, held] = [this.#socket, (this.#held = [])];
+    const continueOn = (socket: TcpSocket): void => {
+      [this.#socket, this.#held] = [socket, undefined];
+      this.attach(handlers);
+      for (const bytes of held) this.write(bytes);
+    };
+    const fallBack = (): void => {
+      if (this.#held && !this.#isClosed) continueOn(plainSockets.connect(to));
+    };
+    secured.once('secureConnect', () => continueOn(secured));
+    secured.on('error', fallBack);
   }
 
   /** Separate from the constructor, because the handlers of an accepted stream are not known before. */
   attach(handlers: StreamHandlers): void {
     let failure: Error | undefined;
+    this.#socket.setNoDelay(true);
     this.#socket.on('data', (bytes: Buffer) => {
       if (!this.#isClosed) handlers.onBytes(bytes);
     });
     this.#socket.on('error', (error) => {
-      failure = streamFailure(error, this.#socket);
+      failure = streamFailure(error, this.#socket, this.#sockets);
     });
     const end = (): void => {
       if (this.#isClosed) return;
@@ -161,6 +156,7 @@ class TcpStream implements NetworkStream {
 
   #send(bytes: Uint8Array, onWritten: () => void): void {
     if (this.#isClosed) return;
+    if (this.#held) return void this.#held.push(bytes);
     // Combines all writes of one turn of the event loop into one system call, which is most of the cost of small
     // messages.
     if (this.#socket.writableCorked === 0) {
@@ -174,7 +170,7 @@ class TcpStream implements NetworkStream {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    if (this.#socket.connecting) this.#socket.destroy();
+    if (this.#socket.connecting || this.#held) this.#socket.destroy();
     else this.#endSoon();
   }
 
@@ -196,7 +192,7 @@ class TcpStream implements NetworkStream {
   }
 
   certificateFault(host: string): string | undefined {
-    return this.#authority?.faultOf((this.#socket as TLSSocket).getPeerX509Certificate(), host);
+    return this.#sockets.authority?.faultOf((this.#socket as TLSSocket).getPeerX509Certificate(), host);
   }
 
   abort(): void {
@@ -206,15 +202,17 @@ class TcpStream implements NetworkStream {
 }
 
 export class NodeNetwork implements Network {
-  readonly #sockets: Sockets;
+  #sockets = plainSockets;
 
-  constructor(sockets = plainSockets) {
+  /** Datagrams are not protected. */
+  async protect(protection: StreamProtection): Promise<void> {
+    let sockets = this.#sockets;
+    if (sockets === plainSockets && (protection.certificates || protection.keys.length > 0)) {
+      const { CertifiedSockets, KeyedSockets } = await import('./tls-sockets.ts');
+      sockets = protection.certificates ? new CertifiedSockets() : new KeyedSockets();
+    }
+    sockets.set?.(protection);
     this.#sockets = sockets;
-  }
-
-  /** With mutual TLS on every stream. Datagrams are not encrypted. Throws PEER_TLS. */
-  static async secured(security: StreamSecurity): Promise<NodeNetwork> {
-    return new NodeNetwork(await securedSockets(security));
   }
 
   async bindDatagrams(address: NetworkAddress, handlers: DatagramHandlers): Promise<DatagramSocket> {
@@ -239,7 +237,7 @@ export class NodeNetwork implements Network {
     onStream: (stream: NetworkStream, from: NetworkAddress) => StreamHandlers,
   ): Promise<StreamListener> {
     const server = this.#sockets.createServer((socket) => {
-      const stream = new TcpStream(socket, this.#sockets.authority);
+      const stream = new TcpStream(socket, this.#sockets);
       const from = { host: plainHost(socket.remoteAddress ?? ''), port: socket.remotePort ?? 0 };
       stream.attach(onStream(stream, from));
     });
@@ -257,13 +255,10 @@ export class NodeNetwork implements Network {
   }
 
   connect(to: NetworkAddress, handlers: StreamHandlers): NetworkStream {
-    const stream = new TcpStream(this.#sockets.connect(to), this.#sockets.authority);
-    stream.attach(handlers);
+    const stream = new TcpStream(this.#sockets.connect(to), this.#sockets);
+    if (this.#sockets.allowsPlain) stream.attachOrFallBack(handlers, to);
+    else stream.attach(handlers);
     return stream;
-  }
-
-  isCertifiedFor(host: string): boolean {
-    return this.#sockets.authority?.isOwnFor(host) ?? true;
   }
 
   async resolve(host: string): Promise<string[]> {

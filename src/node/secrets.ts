@@ -1,7 +1,5 @@
-// Reads keys and certificates from the files that options name. Their content is never logged.
+// Reads the keys of --key-file. Its content is never logged.
 import { TimbalaError } from '../base/index.ts';
-import { Authority, checkKey, parseCertificates } from './certificates.ts';
-import type { StreamSecurity } from './network.ts';
 import { operatorFiles } from './operator-files.ts';
 
 const base64Key = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
@@ -30,31 +28,4 @@ export function keysIn(content: string, path: string): Uint8Array[] {
   }
   if (keys.length === 0) throw new TimbalaError('GOSSIP_KEY', `${path} has no key, so nothing would be encrypted`);
   return keys;
-}
-
-/** Paths of PEM files. */
-export interface StreamSecurityFiles {
-  readonly certificate: string;
-  readonly key: string;
-  readonly authority: string;
-}
-
-/**
- * Throws PEER_TLS, which names the invalid file. `doubts`: problems of the certificates that do not prevent a start,
- * each with a remedy.
- */
-export async function readStreamSecurity(
-  files: StreamSecurityFiles,
-  nowMs: number,
-): Promise<{ readonly security: StreamSecurity; readonly doubts: readonly string[] }> {
-  const { certificate, key, authority } = files;
-  const security = {
-    certificate: await operatorFiles.readText(certificate, 'PEER_TLS'),
-    key: await operatorFiles.readText(key, 'PEER_TLS'),
-    authority: await operatorFiles.readText(authority, 'PEER_TLS'),
-  };
-  const authorities = parseCertificates(security.authority, `--peer-tls-ca ${authority}`);
-  const chain = parseCertificates(security.certificate, `--peer-tls-cert ${certificate}`);
-  checkKey(security.key, chain[0], `--peer-tls-key ${key}`);
-  return { security, doubts: new Authority(authorities, chain).doubts(nowMs) };
 }

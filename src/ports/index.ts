@@ -1,3 +1,4 @@
+export type { Certificates, OwnCertificates, Validity } from './certificates.ts';
 export type { AesGcm } from './cipher.ts';
 export { type Clock, onNextTick, sleep, sleepUnlessAborted, type Timer, untilTickMs, waitAtMost } from './clock.ts';
 export type { Disk, DiskEntry, DiskFile, DiskLock } from './disk.ts';
@@ -31,6 +32,8 @@ export type {
   Network,
   NetworkAddress,
   NetworkStream,
+  PeerCertificates,
+  StreamProtection,
   StreamHandlers,
   StreamListener,
 } from './network.ts';

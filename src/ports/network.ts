@@ -28,7 +28,7 @@ export interface StreamHandlers {
   onBytes(bytes: Uint8Array): void;
   /**
    * The last event of a stream. Without an error, the other side has ended it. Not called after `close`. Errors: NETWORK_REFUSED if
-   * nothing listens, NETWORK_RESET if the other side has broken off, PEER_TLS, and NETWORK_FAILED.
+   * nothing listens, NETWORK_RESET if the other side has broken off, PEER_TLS, PEER_KEY, and NETWORK_FAILED.
    */
   onEnd(error?: Error): void;
 }
@@ -65,7 +65,29 @@ export interface StreamListener {
   close(): void;
 }
 
+/** PEM texts, or the paths of their files. */
+export interface PeerCertificates {
+  readonly key: string;
+  readonly certificate: string;
+  readonly authority: string;
+}
+
+/** What the other side of a stream must prove. Without keys and certificates, streams are plain. */
+export interface StreamProtection {
+  /** It needs one of these. The first is used to connect. */
+  readonly keys: readonly Uint8Array[];
+  /** It needs a certificate of the authority instead, and `certificateFault` checks the host in that. */
+  readonly certificates?: PeerCertificates | undefined;
+  /** With keys, and without certificates: a stream is plain if the other side lacks the key. */
+  readonly allowsPlain?: boolean;
+}
+
 export interface Network {
+  /**
+   * Applies to further streams, and ends those of a key that is gone. After the first `listen`, only the keys and the certificates may
+   * change, and neither to none. Throws PEER_TLS, and then changes nothing.
+   */
+  protect(protection: StreamProtection): Promise<void>;
   /** Throws NETWORK_BIND_FAILED. */
   bindDatagrams(address: NetworkAddress, handlers: DatagramHandlers): Promise<DatagramSocket>;
   /** Throws NETWORK_BIND_FAILED. `onStream` returns the handlers of a stream that was accepted. */
@@ -77,6 +99,4 @@ export interface Network {
   connect(to: NetworkAddress, handlers: StreamHandlers): NetworkStream;
   /** The IP addresses of a host name, in any order. An IP address resolves to itself. Throws NETWORK_NAME_UNKNOWN. */
   resolve(host: string): Promise<string[]>;
-  /** Whether this node's own certificate is for `host`. True if the network uses no certificates. */
-  isCertifiedFor(host: string): boolean;
 }

@@ -60,14 +60,15 @@ test('peers or a gossip address make a node a cluster member', () => {
   assert.equal(clusterOf({ peers: '', zone: 'z', 'gossip-advertise-addr': 'me:80' }), undefined);
 });
 
-test('a node advertises its own address among the peers, unless an option says otherwise', () => {
+test('a node advertises its own address among the peers, or in their subnet, unless an option says otherwise', () => {
   const hostOf = (given: Parameters<typeof parseConfig>[0], own: readonly string[]) =>
     parseConfig({ peers: '10.0.0.1,10.0.0.2', 'key-file': 'k', ...given }, 'box', own).cluster?.gossipAdvertise.host;
-  assert.equal(hostOf({}, ['127.0.0.1', '10.0.0.2']), '10.0.0.2');
-  assert.equal(hostOf({}, ['10.0.0.3']), 'box');
-  assert.equal(hostOf({ 'gossip-bind-addr': ':7950' }, ['10.0.0.2']), 'box', 'of another port');
-  assert.equal(hostOf({ 'gossip-bind-addr': '10.0.0.9:7946' }, ['10.0.0.2']), '10.0.0.9');
-  assert.equal(hostOf({ 'gossip-advertise-addr': 'me:7946' }, ['10.0.0.2']), 'me');
+  assert.equal(hostOf({}, ['127.0.0.1/8', '10.0.0.9/24', '10.0.0.2/24']), '10.0.0.2');
+  assert.equal(hostOf({}, ['172.17.0.1/16', 'fd00::4/64', '10.0.0.4/24']), '10.0.0.4');
+  assert.equal(hostOf({}, ['10.0.1.3/24']), 'box');
+  assert.equal(hostOf({ peers: 'one.example' }, ['10.0.0.4/24']), 'box');
+  assert.equal(hostOf({ 'gossip-bind-addr': '10.0.0.9:7946' }, ['10.0.0.2/24']), '10.0.0.9');
+  assert.equal(hostOf({ 'gossip-advertise-addr': 'me:7946' }, ['10.0.0.2/24']), 'me');
 });
 
 test('keys and certificates are files, and those of TLS are only valid together', () => {

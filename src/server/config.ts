@@ -1,4 +1,5 @@
 // The configuration of a node: option texts from the command line and the environment, checked and parsed.
+import ipaddr from 'ipaddr.js';
 import type { Role } from '../access/index.ts';
 import type { InterfaceFiles } from '../api/index.ts';
 import type * as z from 'zod';
@@ -86,9 +87,7 @@ export interface NodeConfig {
 }
 
 /**
- * Throws ACCESS_NOT_CHOSEN, and OPTION_INVALID, which names the first invalid option. If no address is advertised and the node listens on
- * every interface, it advertises the address of `peers` that is also in `ownAddresses`, because other nodes use it
- * already. If there is none, it advertises `hostName`.
+ * Throws ACCESS_NOT_CHOSEN, and OPTION_INVALID, which names the first invalid option. `ownAddresses` have the lengths of their prefixes.
  */
 export function parseConfig(
   given: Readonly<Partial<Record<OptionName, string>>>,
@@ -112,7 +111,6 @@ export function parseConfig(
   const httpBind = parse('http-bind-addr') ?? { host: '', port: 9080 };
   const gossipBind = parse('gossip-bind-addr');
   const peers = parse('peers');
-  const self = peers.find(({ host, port }) => port === gossipBind.port && ownAddresses.includes(host));
   const peerTls = peerTlsFiles(parse('peer-tls-cert'), parse('peer-tls-key'), parse('peer-tls-ca'));
   const isClustered = peers.length > 0 || given['gossip-bind-addr'] !== undefined;
   const keyFile = keyFileOf(parse('key-file'), parse('gossip-key-file'));
@@ -157,7 +155,7 @@ export function parseConfig(
       ? {
           gossipBind,
           gossipAdvertise: parse('gossip-advertise-addr') ?? {
-            host: gossipBind.host || (self?.host ?? hostName),
+            host: gossipBind.host || (addressNear(peers, ownAddresses) ?? hostName),
             port: gossipBind.port,
           },
           peers,
@@ -169,6 +167,20 @@ export function parseConfig(
     given,
     variableOptions,
   };
+}
+
+/**
+ * The address of this machine by which the peers most likely reach it: one that they list, or else one in the subnet of theirs. A later
+ * member has no entry among them, and its host name may neither resolve for them nor be in its certificate.
+ */
+function addressNear(peers: readonly HostPort[], ownAddresses: readonly string[]): string | undefined {
+  const own = ownAddresses.map((each) => ipaddr.parseCIDR(each));
+  const listed = peers.flatMap(({ host }) => (ipaddr.isValid(host) ? { host, address: ipaddr.parse(host) } : []));
+  const entry = listed.find(({ address }) => own.some(([each]) => each.toString() === address.toString()));
+  const near = own.find((subnet) =>
+    listed.some(({ address }) => address.kind() === subnet[0].kind() && address.match(subnet)),
+  );
+  return entry?.host ?? near?.[0].toString();
 }
 
 function keyFileOf(path: string | undefined, ofEarlierName: string | undefined): string | undefined {

@@ -118,6 +118,10 @@ export interface OwnProblems {
   readonly forwarding?: readonly ForwardingEntry[] | undefined;
   /** Of its HTTP API. */
   readonly hasAuthentication?: boolean | undefined;
+  /** A hash of the key with which it connects to other members, if it has one. */
+  readonly keyHash?: string | undefined;
+  /** It has a key, but also admits members that lack it. */
+  readonly allowsPlain?: boolean | undefined;
 }
 
 export type FeatureProblems = Pick<OwnProblems, 'problems'> & Partial<OwnProblems>;

@@ -392,7 +392,7 @@ export const options = {
     schema: optionalHostPort.refine((address) => address === undefined || hasPeerPort(address), peerPortExpected),
     placeholder: 'HOST:PORT',
     defaultText: '',
-    help: 'address at which other nodes reach this one, and its permanent name; by default the bound address or the host name',
+    help: 'address at which other nodes reach this one, and its permanent name; by default found from the bound one and --peers',
   },
   peers: {
     group: 'usual',

@@ -1,4 +1,5 @@
 // A machine with a whole node: the product's own code from `startNode` down, over a simulated disk, clock, network and bucket.
+import { certificates } from '../../src/node/certificates.ts';
 import { filesOf } from '../../sim/scrape/written.ts';
 import { errorMessage, gib, SeededRandom, TimbalaError } from '../../src/base/index.ts';
 import { NodeAesGcm, NodeHashes, settingChecks } from '../../src/node/index.ts';
@@ -92,6 +93,7 @@ export class Machine {
         http: around.web.at(host),
         workers: new BlockingWorkers(threadPorts, objects),
         gossipKeys: async () => [],
+        certificates,
         settingChecks,
         openObjects: objects.open,
         usage: () => ({ cpuSeconds: 1, residentBytes: 1 }),

@@ -106,6 +106,15 @@ groups:
           summary: '{{ $labels.instance }} cannot use its OpenID Connect provider.'
           runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalasignonfailing'
 
+      - alert: TimbalaCertificateExpiring
+        expr: max by (instance, use) (timbala_certificate_expiring > 0)
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The {{ $labels.use }} certificate of {{ $labels.instance }} expires soon, or has expired.'
+          runbook_url: '{{ $externalURL }}/docs/operating/alerts.md#timbalacertificateexpiring'
+
       - alert: TimbalaConfigSectionEnded
         expr: max by (instance) (timbala_config_sections_ended > 0)
         for: 5m

@@ -10,5 +10,5 @@ export {
   assessmentOf,
   type Tolerance,
 } from './assessment.ts';
-export { seemsUp } from './obstacles.ts';
+export { refusalRemedy, seemsUp } from './obstacles.ts';
 export { type Heard, type MemberReport, Reports, type MemberVitals } from './reports.ts';

@@ -53,7 +53,7 @@ export interface GossiperOptions {
   /** The address at which other nodes reach this one, if it is not the bound address. */
   readonly advertise?: NetworkAddress;
   readonly metadata?: Uint8Array;
-  /** With a keyring, this node encrypts all messages, and refuses those that are not encrypted. */
+  /** With a keyring, this node encrypts all messages, and refuses plain ones unless the keyring allows them. */
   readonly keyring?: Keyring;
   readonly timing?: Partial<GossipTiming>;
   readonly onMember?: (change: MemberChange, member: MemberView) => void;
@@ -321,13 +321,14 @@ export class Gossiper {
   #perform(effect: Effect): void {
     const { keyring, onMember } = this.#options;
     switch (effect.kind) {
-      case 'packet': {
-        const packet = sealPacket(effect.messages, keyring, effect.withCrc);
-        this.counters.packetsSent++;
-        this.counters.packetBytesSent += packet.length;
-        this.#datagrams.send(effect.to, packet);
+      case 'packet':
+        for (const form of keyring?.allowsPlain ? [keyring, undefined] : [keyring]) {
+          const packet = sealPacket(effect.messages, form, effect.withCrc);
+          this.counters.packetsSent++;
+          this.counters.packetBytesSent += packet.length;
+          this.#datagrams.send(effect.to, packet);
+        }
         break;
-      }
       case 'open':
         this.#streams.open(effect);
         break;

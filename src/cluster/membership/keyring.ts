@@ -19,12 +19,15 @@ function requireKey({ length }: Uint8Array): void {
 }
 
 export class Keyring {
+  /** While a running cluster gets its key, a node also accepts plain messages, and sends its own in both forms. */
+  readonly allowsPlain: boolean;
   readonly #cipher: AesGcm;
   readonly #random: Random;
   #keys: readonly Uint8Array[];
 
   /** Keys have 16, 24 or 32 bytes. The first one encrypts. Throws GOSSIP_KEY. */
-  constructor(cipher: AesGcm, random: Random, keys: readonly Uint8Array[]) {
+  constructor(cipher: AesGcm, random: Random, keys: readonly Uint8Array[], allowsPlain = false) {
+    this.allowsPlain = allowsPlain;
     this.#cipher = cipher;
     this.#random = random;
     this.#keys = [];

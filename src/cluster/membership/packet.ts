@@ -1,7 +1,7 @@
 // Encodes and decodes packets (docs/formats/gossip.md). From the outside in, the layers around messages are encryption, checksum,
 // compression and compound. Anybody can send packets, so depth, counts and sizes are checked before memory is allocated for them.
 import { crc32 } from 'node:zlib';
-import { assert, TimbalaError } from '../../base/index.ts';
+import { assert, hasCode, TimbalaError } from '../../base/index.ts';
 import type { Keyring } from './keyring.ts';
 import { compressLzw, decompressLzw } from './lzw.ts';
 import { decodeMessage, type Message, messageTypes } from './messages.ts';
@@ -75,10 +75,10 @@ export function sealPacket(
 
 /**
  * Returns the messages in a packet. Throws GOSSIP_DECODE, GOSSIP_SHORT, GOSSIP_TOO_LARGE, GOSSIP_CRC or GOSSIP_DECRYPT; then the whole
- * packet is lost. With a keyring, packets that are not encrypted are refused.
+ * packet is lost. With a keyring, plain packets are refused unless it allows them.
  */
 export function openPacket(packet: Uint8Array, keyring: Keyring | undefined): Message[] {
-  let message = keyring ? keyring.open(packet, nothing) : packet;
+  let message = keyring ? decrypted(packet, keyring) : packet;
   if (message[0] === messageTypes.crc) {
     if (message.length < crcBytes)
       throw new TimbalaError('GOSSIP_SHORT', 'a checksum without a message; it was dropped');
@@ -89,6 +89,16 @@ export function openPacket(packet: Uint8Array, keyring: Keyring | undefined): Me
   const messages: Message[] = [];
   openMessage(message, 0, messages);
   return messages;
+}
+
+/** The first byte does not tell the forms apart, because the versions of encryption are also the types of pings. */
+function decrypted(packet: Uint8Array, keyring: Keyring): Uint8Array {
+  try {
+    return keyring.open(packet, nothing);
+  } catch (error) {
+    if (keyring.allowsPlain && hasCode(error, 'GOSSIP_DECRYPT')) return packet;
+    throw error;
+  }
 }
 
 function openMessage(message: Uint8Array, depth: number, messages: Message[]): void {

@@ -57,6 +57,11 @@ export class StreamDecoder {
     }
   }
 
+  /** The keyring for an answer in the same form. */
+  get replyKeyring(): Keyring | undefined {
+    return this.#bytes[0] === messageTypes.encrypt ? this.#keyring : undefined;
+  }
+
   #append(chunk: Uint8Array): void {
     const length = this.#length + chunk.length;
     if (length > this.#bytes.length) {
@@ -70,7 +75,7 @@ export class StreamDecoder {
 
   #decode(bytes: Uint8Array): StreamMessage | undefined {
     if (bytes[0] === messageTypes.encrypt) return this.#decodeEncrypted(bytes);
-    if (this.#keyring) {
+    if (this.#keyring && !this.#keyring.allowsPlain) {
       throw new TimbalaError(
         'GOSSIP_DECRYPT',
         'the stream is not encrypted; it was closed. Compare the key files of both nodes',

@@ -40,7 +40,7 @@ export interface GossipStreamsOptions {
 export class GossipStreams {
   readonly #options: GossipStreamsOptions;
   readonly #outbound = new Map<number, TimedStream>();
-  readonly #inbound = new Map<number, TimedStream>();
+  readonly #inbound = new Map<number, TimedStream & { readonly decoder: StreamDecoder }>();
   #inboundBytes = 0;
   #lastStream = 0;
   #isClosed = false;
@@ -82,8 +82,8 @@ export class GossipStreams {
       stream.close();
     };
     const timer = this.#options.ports.clock.setTimer(this.#options.inboundMsMax, close);
-    this.#inbound.set(id, { stream, timer });
     const decoder = new StreamDecoder(this.#options.keyring);
+    this.#inbound.set(id, { stream, timer, decoder });
     return {
       onBytes: (bytes) => {
         if (!this.#inbound.has(id)) return;
@@ -111,13 +111,18 @@ export class GossipStreams {
     if (!inbound) return;
     this.#inbound.delete(id);
     inbound.timer.cancel();
-    this.#write(inbound.stream, message);
+    this.#write(inbound.stream, message, inbound.decoder.replyKeyring);
     inbound.stream.close();
   }
 
-  open({ exchange, to, message, timeoutMs }: Extract<Effect, { kind: 'open' }>): void {
+  open(effect: Extract<Effect, { kind: 'open' }>): void {
+    this.#open(effect, this.#options.keyring);
+  }
+
+  #open(effect: Extract<Effect, { kind: 'open' }>, keyring: Keyring | undefined): void {
+    const { exchange, to, message, timeoutMs } = effect;
     this.#options.counters.streamsOpened++;
-    const decoder = new StreamDecoder(this.#options.keyring);
+    const decoder = new StreamDecoder(keyring);
     /** Ends the exchange. Returns false if it has already ended. */
     const finish = (): boolean => {
       const outbound = this.#outbound.get(exchange);
@@ -142,17 +147,21 @@ export class GossipStreams {
           fail(errorMessage(error));
         }
       },
-      onEnd: (error) => fail(error?.message ?? 'the stream was closed without a response'),
+      onEnd: (error) => {
+        // A node without the key closes the stream.
+        if (!keyring?.allowsPlain) fail(error?.message ?? 'the stream was closed without a response');
+        else if (finish()) this.#open(effect, undefined);
+      },
     });
     const timer = this.#options.ports.clock.setTimer(timeoutMs, () =>
       fail(`no response within ${Math.round(timeoutMs)} ms`),
     );
     this.#outbound.set(exchange, { stream, timer });
-    this.#write(stream, message);
+    this.#write(stream, message, keyring);
   }
 
-  #write(stream: NetworkStream, message: Uint8Array): void {
-    const sealed = sealStream(message, this.#options.keyring);
+  #write(stream: NetworkStream, message: Uint8Array, keyring: Keyring | undefined): void {
+    const sealed = sealStream(message, keyring);
     this.#options.counters.streamBytesSent += sealed.length;
     stream.write(sealed);
   }

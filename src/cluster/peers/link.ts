@@ -163,7 +163,8 @@ export class PeerLink {
     const usual = cause.code === closedCode ? 'info' : 'warn';
     if (this.#openedMs !== undefined) return usual;
     const absence = (this.#absence ??= new StartGrace(this.#options.clock));
-    const mayBeStarting = this.obstacle !== undefined && !['certificate', 'version'].includes(this.obstacle.kind);
+    const mayBeStarting =
+      this.obstacle !== undefined && !['certificate', 'key', 'version'].includes(this.obstacle.kind);
     return absence.newLevel(mayBeStarting ? absence.level : usual);
   }
 }

@@ -18,6 +18,8 @@ export interface GossipStart {
    * refused.
    */
   readonly keys: readonly Uint8Array[];
+  /** As in Keyring. */
+  readonly allowsPlain?: boolean;
   /** From `encodeMetadata`. */
   readonly metadata: Uint8Array;
 }

@@ -11,8 +11,8 @@ import type { RoleContext } from '../role.ts';
 const joinMsMax = secondMs;
 
 export async function startGossipRole({ start, channel, ports }: RoleContext): Promise<void> {
-  const { name, bind, advertise, peers: seeds, keys, metadata } = start as GossipStart;
-  const keyring = keys.length > 0 ? new Keyring(ports.cipher, ports.random, keys) : undefined;
+  const { name, bind, advertise, peers: seeds, keys, allowsPlain, metadata } = start as GossipStart;
+  const keyring = keys.length > 0 ? new Keyring(ports.cipher, ports.random, keys, allowsPlain) : undefined;
   const own = new OwnAddress(ports, advertise.host);
   const starting = (async (): Promise<Gossiper> => {
     const advertised = { host: await own.resolve(), port: advertise.port };

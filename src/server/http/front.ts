@@ -3,7 +3,7 @@
 import { AnonymousClients, type ApiToken, type GatePorts } from '../../access/index.ts';
 import type { KeptTrace, LogInControl, Problem } from '../../api/index.ts';
 import type { Tenants } from '../../model/index.ts';
-import type { Http, HttpServer } from '../../ports/index.ts';
+import type { Http, HttpServer, HttpTls } from '../../ports/index.ts';
 import { type AccessHealth, type AccessOpening, type OpeningPorts, WebAccess } from '../access/index.ts';
 import { AuditLog } from './audit-log.ts';
 import { formatHostPort, type NodeConfig } from '../config.ts';
@@ -65,6 +65,11 @@ export class HttpFront {
       logIn: this.#access.logInControl(this.#origins, this.#config),
       trace: (traceId, tenants) => this.#traces.get(traceId, tenants),
     };
+  }
+
+  /** As it is in use. */
+  get tls(): HttpTls | undefined {
+    return this.#access.tls;
   }
 
   get #isSecure(): boolean {

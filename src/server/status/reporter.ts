@@ -12,7 +12,7 @@ import {
 import type { RpcPeer } from '../../base/index.ts';
 import type { Members } from '../../cluster/members/index.ts';
 import type { Tenants } from '../../model/index.ts';
-import type { BugTally, Clock, ProcessUsage, Threads } from '../../ports/index.ts';
+import type { BugTally, Clock, Hashes, ProcessUsage, Threads } from '../../ports/index.ts';
 import type { AccessHealth } from '../access/index.ts';
 import type { CompactorReport, IngesterStatus, ReplayReport } from '../../storage/index.ts';
 import type { BodyRoom } from '../body-room.ts';
@@ -30,6 +30,7 @@ import { threadFamilies } from '../metrics/thread-metrics.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { CompactorReports } from '../storage/compactor-reports.ts';
 import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
+import { certificateMetrics, certificateProblems, type CertificateSources } from './certificates.ts';
 import { ClusterProblems, type ProblemReader } from './cluster-problems.ts';
 import { nodeStatusPage } from './node-status.ts';
 import { bySeverity, eventProblems, problemsOf } from './problems.ts';
@@ -50,6 +51,8 @@ export interface NodeCondition {
 export interface ReporterSources {
   /** Undefined without a web configuration file. */
   readonly accessHealth: () => Promise<AccessHealth | undefined>;
+  readonly certificates: () => CertificateSources;
+  readonly hashes: Hashes;
   readonly config: NodeConfig;
   readonly facts: NodeFacts;
   readonly plan: MemoryPlan;
@@ -131,6 +134,7 @@ export class NodeReporter {
       ...threadFamilies(threads),
       ...this.#sources.configuration.metrics(),
       ...((await this.#sources.accessHealth())?.metrics ?? []),
+      ...certificateMetrics(this.#sources.certificates(), clock.nowMs()),
       ...ofFeatures.flat(),
     ];
   }
@@ -250,10 +254,16 @@ export class NodeReporter {
         ...(tenants === 'all' && anonymousProblem ? [anonymousProblem] : []),
         ...configuration.problems(),
         ...((await this.#sources.accessHealth())?.problems ?? []),
+        ...certificateProblems(this.#sources.certificates(), clock.nowMs()),
         ...ofFeatures.flatMap((each) => each.problems),
       ],
     });
-    return Object.assign({ alerting: 'unneeded', hasAuthentication }, ...ofFeatures, {
+    const key = member?.protection.key;
+    const ofKey = key && {
+      keyHash: this.#sources.hashes.keyed(key, 'key hash'),
+      allowsPlain: config.cluster?.allowsPlainPeers,
+    };
+    return Object.assign({ alerting: 'unneeded', hasAuthentication, ...ofKey }, ...ofFeatures, {
       problems: this.#withNotes(problems),
     });
   }
