@@ -115,22 +115,22 @@ export class Gate {
     return !this.#anonymousRoles.includes('admin') && this.#config.tls?.clients !== 'verified';
   }
 
-  /** `logInPath`: relative URL of the log-in page. */
-  async admit(request: HttpRequest, needed: Role, logInPath: string): Promise<Admission> {
+  /** `toLogIn` leads a browser to the log-in page. */
+  async admit(request: HttpRequest, needed: Role, toLogIn: () => HttpAnswer): Promise<Admission> {
     if (this.#limiter && !this.#limiter.take()) return { refusal: tooOften(needed) };
-    const pagePath = this.isLogInOn ? logInPath : undefined;
+    const toPage = this.isLogInOn ? toLogIn : undefined;
     let who: Identity | undefined;
     try {
       who = await this.identify(request);
     } catch (error) {
-      return { refusal: notIdentified(request, needed, pagePath, toApiError(error)) };
+      return { refusal: notIdentified(request, needed, toPage, toApiError(error)) };
     }
     if (who) {
       const refused = this.#refusalOf(who, needed);
       return { who, ...(refused && { refusal: errorAnswer(new ApiError('forbidden', refused)) }) };
     }
     const nameless = this.namelessOf(request);
-    if (!grants(nameless.roles, needed)) return { refusal: notIdentified(request, needed, pagePath) };
+    if (!grants(nameless.roles, needed)) return { refusal: notIdentified(request, needed, toPage) };
     return { isAnonymous: !this.#isCertified(request), ...(!nameless.roles.includes('admin') && { who: nameless }) };
   }
 
@@ -342,15 +342,14 @@ function tooOften(needed: Role): HttpAnswer {
 function notIdentified(
   request: HttpRequest,
   needed: Role,
-  logInPath: string | undefined,
+  toLogIn: (() => HttpAnswer) | undefined,
   failure?: ApiError,
 ): HttpAnswer {
   if (failure && failure.type !== 'unauthorized' && failure.type !== 'forbidden') return errorAnswer(failure);
   const mode = request.header('sec-fetch-mode');
   const isPage = mode === undefined ? /\btext\/html\b/.test(request.header('accept') ?? '') : mode === 'navigate';
   const headers = { 'cache-control': 'no-store' };
-  if (request.method === 'GET' && isPage && logInPath)
-    return { status: 303, headers: { ...headers, location: logInPath } };
+  if (request.method === 'GET' && isPage && toLogIn) return toLogIn();
   const answer = errorAnswer(failure ?? new ApiError('unauthorized', whyNotIdentified(request, needed)));
   if (answer.status !== 401) return answer;
   // With this header, browsers open their own password dialog, even for requests of scripts.

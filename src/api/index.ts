@@ -28,6 +28,8 @@ export { answeringErrors, ApiError, errorAnswer, invalidParameter, successAnswer
 export {
   type LogInControl,
   logInHandler,
+  redirectBytesMax,
+  wayToLogIn,
   logOutHandler,
   type ProviderLogIn,
   providerLogInHandlers,

@@ -4,13 +4,13 @@ import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import { ApiError, errorAnswer, successAnswer, toApiError } from './errors.ts';
 import { Parameters, readChangeParameters } from './parameters.ts';
 
-/** The login of browsers at an OpenID Connect provider. Both steps throw ApiError. `to` is the page that the user has asked for. */
+/** The login of browsers at an OpenID Connect provider. Both steps throw ApiError. `to` is the wanted page; undefined if it is too long. */
 export interface ProviderLogIn {
   readonly name: string;
   /** The folder of the log-in page, as the provider knows it. */
   readonly siteUrl: URL;
-  begin(to: string): Promise<{ readonly location: string; readonly cookies: readonly string[] }>;
-  /** `request` is that of the callback. `to` is undefined if it was too long for a cookie. */
+  begin(to: string | undefined): Promise<{ readonly location: string; readonly cookies: readonly string[] }>;
+  /** `request` is that of the callback. */
   end(request: HttpRequest): Promise<{ readonly to: string | undefined; readonly cookies: readonly string[] }>;
 }
 
@@ -39,6 +39,9 @@ export interface LogInControl {
   /** The user of a request. Its name is empty if it has no credential. */
   identify(request: HttpRequest): Promise<LoggedIn>;
 }
+
+/** For the address and the cookies of a redirect. By default, nginx takes 4 KiB for the whole head of a response. */
+export const redirectBytesMax = 3000;
 
 /**
  * Keeps the wanted address through the provider. Only the browser knows its fragment, and only the tab's storage has room for a long one.
@@ -114,22 +117,25 @@ interface PageContent {
   readonly to: string;
   /** HTML. */
   readonly message: string;
-  /** True if it is shown at another path than /login. */
-  readonly isElsewhere?: boolean;
+  /** Given if it is shown at another path than /login: the way from there to the folder of that. */
+  readonly up?: string;
 }
+
+const queryOf = (to: string): string => `?to=${encodeURIComponent(to)}`;
 
 /**
  * The way to the provider is a link, because the page's `form-action` would stop a form's redirect. At /login the form has no action,
  * because only then does the browser keep the fragment of the wanted page.
  */
-function pageAnswer(control: LogInControl, status: number, { to, message, isElsewhere }: PageContent): HttpAnswer {
+function pageAnswer(control: LogInControl, status: number, { to, message, up }: PageContent): HttpAnswer {
   const provider = control.provider();
-  const query = to === '' ? '' : escaped(`?${new URLSearchParams({ to })}`);
+  const query = to === '' ? '' : queryOf(to).length > redirectBytesMax ? '?long=true' : escaped(queryOf(to));
   const link =
     provider &&
     `<a href="${escaped(provider.siteUrl.href)}oidc-login${query}" data-wanted="${escaped(locationOf(to))}">` +
       `Log in with ${escaped(provider.name)}</a>`;
-  const form = `<form method="post"${isElsewhere ? ` action="login${query}"` : ''}>
+  const target = up === undefined ? '' : ` action="${up}login"><input type="hidden" name="to" value="${escaped(to)}"`;
+  const form = `<form method="post"${target}>
 ${control.hasPasswords() ? passwordFields : tokenField}
 <button>Log in</button>
 <p>${control.hasPasswords() ? 'A token works as the password of any name. ' : ''}${tokenAdvice}</p>
@@ -162,6 +168,23 @@ function locationOf(to: string): string {
 
 const wantedPage = ({ queryText }: HttpRequest): string => new Parameters(queryText).get('to');
 
+/** Sends a browser to the log-in page. If the wanted address is too long for a redirect, it gets that page in its place. */
+export function wayToLogIn(control: LogInControl, to: string, up: string): HttpAnswer {
+  const location = `${up}login${to && queryOf(to)}`;
+  if (location.length > redirectBytesMax) return pageAnswer(control, 401, { to, message: '', up });
+  return { status: 303, headers: { 'cache-control': 'no-store', location } };
+}
+
+/** Leads to the wanted address, by a page if that is too long for a redirect. */
+function wayBack(to: string, cookies: readonly string[]): HttpAnswer {
+  const location = locationOf(to);
+  if (location.length + cookies.join().length <= redirectBytesMax)
+    return { status: 303, headers: { location }, cookies };
+  const link = escaped(location);
+  const body = page(`<meta http-equiv="refresh" content="0; url=${link}">\n<a href="${link}">Continue</a>`);
+  return { status: 200, headers: pageHeaders, body, cookies };
+}
+
 export function logInHandler(control: LogInControl): HttpHandler {
   return async (request): Promise<HttpAnswer> => {
     const onwards = { status: 303, headers: { location: locationOf('') } };
@@ -176,7 +199,7 @@ export function logInHandler(control: LogInControl): HttpHandler {
     const cookies = await control.logIn(form.get('user'), form.get('password'), request);
     const message = control.hasPasswords() ? 'The name or the password is wrong.' : 'The token is wrong or revoked.';
     if (cookies === undefined) return pageAnswer(control, 401, { to: form.get('to'), message });
-    return { status: 303, headers: { location: locationOf(form.get('to')) }, cookies };
+    return wayBack(form.get('to'), cookies);
   };
 }
 
@@ -192,7 +215,7 @@ export function providerLogInHandlers(control: LogInControl): Readonly<Record<'b
         return await step(provider, request);
       } catch (error) {
         const { status, message } = toApiError(error);
-        return pageAnswer(control, status, { to: wantedPage(request), message: escaped(message), isElsewhere: true });
+        return pageAnswer(control, status, { to: wantedPage(request), message: escaped(message), up: '' });
       }
     };
   const redirect = (location: string): HttpAnswer => ({
@@ -201,7 +224,9 @@ export function providerLogInHandlers(control: LogInControl): Readonly<Record<'b
   });
   return {
     begin: handlerOf(async (provider, request) => {
-      const { location, cookies } = await provider.begin(wantedPage(request));
+      const { location, cookies } = await provider.begin(
+        new Parameters(request.queryText).get('long') ? undefined : wantedPage(request),
+      );
       return { ...redirect(location), cookies };
     }),
     end: handlerOf(async (provider, request) => {

@@ -1,7 +1,8 @@
 // Providers that differ from the usual one, or fail, and what the node tells its operator.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import type { ServerResponse } from 'node:http';
+import { get, type IncomingMessage, type ServerResponse } from 'node:http';
 import { afterEach, test } from 'node:test';
 import { text } from 'node:stream/consumers';
 import { until } from '../fixtures/server/node.ts';
@@ -25,7 +26,7 @@ async function rediscover(): Promise<void> {
   await withFile(async () => {}, { issuer: `${provider.issuer}/other` });
 }
 
-test('if UserInfo fails, the login fails', async () => {
+test('if UserInfo fails, the login fails, unless the ID token has all claims of the grants', async () => {
   const failures: readonly (readonly [(response: ServerResponse) => unknown, RegExp])[] = [
     [(response) => json(response, 200, { sub: 'platform', groups: ['platform'] }), /^401 .*UserInfo.*sub/],
     [(response) => json(response, 200, { groups: ['platform'] }), /^401 .*UserInfo.*sub/],
@@ -38,8 +39,11 @@ test('if UserInfo fails, the login fails', async () => {
     [(response) => response.destroy(), /^503 PROVIDER_UNAVAILABLE/],
     [(response) => json(response, 500, {}), /^503 PROVIDER_UNAVAILABLE: .*status 500/],
   ];
-  // The ID token alone would match this grant.
-  const grants = [{ claims: { sub: 'shop' }, roles: ['admin'] }];
+  // The ID token alone would match the second grant.
+  const grants = [
+    { claims: { groups: 'shop' }, roles: ['read'] },
+    { claims: { sub: 'shop' }, roles: ['admin'] },
+  ];
   await withFile(
     async () => {
       for (const [respond, expected] of failures) {
@@ -51,6 +55,13 @@ test('if UserInfo fails, the login fails', async () => {
     { grants },
   );
   assert.equal(log.lines.filter(({ event }) => event === 'oidc-login-failed').length, failures.length);
+  const logInDespiteEach = async (): Promise<void> => {
+    for (const [respond] of failures) {
+      provider.intercept = ({ url }, response) => url === '/me' && respond(response);
+      await loggedIn();
+    }
+  };
+  await withFile(logInDespiteEach, { grants: grants.slice(1) });
 });
 
 test("UserInfo's flag vouches only for its own email address, and its omitted groups are not absent", async () => {
@@ -133,5 +144,57 @@ test('a refused file is a problem with a metric, which quotes nothing of the fil
     assert.match(await reported(), /^timbala_web_config_valid 0 .*is refused \(\S*web\.yml/);
     assert.doesNotMatch(await reported(), /PLANTED/);
     await withFile(async () => assert.match(await reported(), healthy));
+  }
+});
+
+test('a refusal that concerns all users is a problem, and one that a visitor can cause is none', async () => {
+  const refusals = [
+    ['/token', 400, 'invalid_request', healthy],
+    ['/token', 400, 'invalid_grant', healthy],
+    ['/token', 401, 'invalid_client', /provider_up 0 .*Single sign-on fails.*invalid_client/],
+    ['/me', 403, 'insufficient_scope', /provider_up 0 .*Single sign-on fails.*UserInfo/],
+  ] as const;
+  for (const [path, status, error, expected] of refusals) {
+    provider.intercept = undefined;
+    await loggedIn();
+    provider.intercept = ({ url }, response) => url === path && json(response, status, { error });
+    const browser = new Browser();
+    await browser.assertFails(await browser.untilCallback(), /^401/);
+    assert.match(await reported(), expected);
+  }
+  provider.intercept = undefined;
+  await loggedIn();
+});
+
+test('every request of the node has a User-Agent, which web firewalls demand', async () => {
+  const bare: unknown[] = [];
+  provider.intercept = ({ url, headers }) => void (headers['user-agent'] ?? bare.push(url));
+  await rediscover();
+  await loggedIn();
+  assert.deepEqual(bare, []);
+});
+
+test('a later grant without series does not lift the restriction of the first', async () => {
+  const grants = [
+    { claims: { groups: 'shop' }, roles: ['read'], series: ['{team="a"}'] },
+    { claims: { sub: 'shop' }, roles: ['read'] },
+  ];
+  const isRestricted = async (): Promise<boolean> => (await (await loggedIn()).user()).includes('"series"');
+  await withFile(async () => assert.ok(await isRestricted()), { grants });
+  await withFile(async () => assert.ok(!(await isRestricted())), { grants: grants.toReversed() });
+});
+
+test('the head of each response to a long link fits into the buffer of nginx', async () => {
+  for (const length of [1000, 1500, 2000, 2500, 3000, 7000]) {
+    const query = 'a'.repeat(length);
+    for (const path of [`query?${query}`, `oidc-login?to=${query}`]) {
+      // fetch would tell that it is no navigation.
+      const [response] = (await once(get(site + path, { headers: { accept: 'text/html' } }), 'response')) as [
+        IncomingMessage,
+      ];
+      assert.ok(response.rawHeaders.join(': ').length < 4000, `${length} characters at ${path.slice(0, 10)}`);
+      assert.ok(response.headers.location ?? (await text(response)).includes('oidc-login?long=true'));
+      response.destroy();
+    }
   }
 });

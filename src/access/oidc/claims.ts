@@ -13,6 +13,7 @@ interface KnownClaim {
   readonly values: ReadonlySet<string>;
   /** Email addresses that the user may have entered. */
   readonly unverified: ReadonlySet<string>;
+  readonly isGiven: boolean;
   readonly isLeftOut: boolean;
 }
 
@@ -28,10 +29,21 @@ export class UserClaims {
 
   /** `key` is the JSON of the path. */
   test({ path, value }: ClaimCondition, key: string): Outcome {
-    let known = this.#known.get(key);
-    if (!known) this.#known.set(key, (known = this.#read(path)));
+    const known = this.#claimAt(path, key);
     if (known.values.has(value)) return 'holds';
     return known.isLeftOut || known.unverified.has(value) ? 'doubt' : 'fails';
+  }
+
+  /** Whether the provider has given the claim, and vouches for it. `key` is the JSON of the path. */
+  has(path: Path, key: string): boolean {
+    const { isGiven, unverified } = this.#claimAt(path, key);
+    return isGiven && unverified.size === 0;
+  }
+
+  #claimAt(path: Path, key: string): KnownClaim {
+    let known = this.#known.get(key);
+    if (!known) this.#known.set(key, (known = this.#read(path)));
+    return known;
   }
 
   /** The first of these claims that is a text. */
@@ -55,7 +67,7 @@ export class UserClaims {
       new Set(this.#sets.flatMap((set) => (isVerified(set, path) === isVouched ? valuesAt(set, path) : [])));
     const isGiven = this.#sets.some((set) => !leavesOut(set, path) && (claimAt(set, path) ?? null) !== null);
     const isLeftOut = !isGiven && this.#sets.some((set) => leavesOut(set, path));
-    return { values: valuesIf(true), unverified: valuesIf(false), isLeftOut };
+    return { values: valuesIf(true), unverified: valuesIf(false), isGiven, isLeftOut };
   }
 }
 

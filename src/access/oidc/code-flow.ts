@@ -23,6 +23,9 @@ export interface FlowOptions {
 
 export const loginRefusal = (what: string): ApiError => new ApiError('unauthorized', `LOG_IN_REFUSED: ${what}`);
 
+/** A refusal that concerns all users, and that no visitor can cause. */
+export class RefusalOfNode extends ApiError {}
+
 /** Returns where the browser logs in. Throws ApiError. */
 export async function beginFlow(options: FlowOptions): Promise<{ readonly url: URL; readonly secrets: LoginSecrets }> {
   const secrets = {
@@ -49,7 +52,7 @@ export async function exchangeCode(
 ): Promise<{ readonly idToken: string; readonly accessToken: string }> {
   const url = Object.assign(new URL(options.callbackUrl), { search: queryText });
   const checks = { expectedState: state, expectedNonce: nonce, pkceCodeVerifier: verifier, idTokenExpected: true };
-  let failure: unknown;
+  const failures: unknown[] = [];
   // A provider authenticates the client before it uses the code up.
   for (const method of methodsToTry(options)) {
     const configuration = await configurationOf(options, authentications[method](options.login));
@@ -59,25 +62,30 @@ export async function exchangeCode(
       return { idToken: tokens.id_token ?? '', accessToken: tokens.access_token };
     } catch (error) {
       if (!refusesClient(error)) throw failureOf(error, 'the provider');
-      failure = error;
+      failures.push(error);
     }
   }
   const remedy =
     'check client_id and the secret, and register the client for client_secret_basic or client_secret_post';
-  throw loginRefusal(
-    `the provider refuses this node${failure instanceof client.ResponseBodyError ? ` with ${saidIn(failure)}` : ''}; ${remedy}`,
-  );
+  // A visitor can cause `invalid_request`, and then a method for which the client is not registered is refused too.
+  const telling = acceptedMethods.has(options.login) ? failures.slice(0, 1) : failures;
+  const failure = telling.at(-1);
+  const said = failure instanceof client.ResponseBodyError ? ` with ${saidIn(failure)}` : '';
+  const refusal = loginRefusal(`the provider refuses this node${said}; ${remedy}`);
+  const isOfVisitor = (each: unknown): boolean =>
+    each instanceof client.ResponseBodyError && each.error === 'invalid_request';
+  throw telling.some(isOfVisitor) ? refusal : new RefusalOfNode(refusal.type, refusal.message);
 }
 
 /**
- * The claims at the UserInfo endpoint, where many providers have the groups. Empty if there is no such endpoint. Throws ApiError: without
- * these claims, the user might skip a narrow grant and get a wider one.
+ * The claims at the UserInfo endpoint, where many providers have the groups. Empty if there is no such endpoint. Throws ApiError.
  */
 export async function fetchUserInfo(options: FlowOptions, accessToken: string, subject: string): Promise<ClaimSet> {
   const configuration = await configurationOf(options);
   if (!configuration.serverMetadata().userinfo_endpoint) return {};
   return client.fetchUserInfo(configuration, accessToken, subject).catch((error: unknown) => {
-    throw failureOf(error, "the provider's UserInfo endpoint");
+    const failure = failureOf(error, "the provider's UserInfo endpoint");
+    throw [401, 403].includes(statusIn(error) ?? 0) ? new RefusalOfNode(failure.type, failure.message) : failure;
   });
 }
 

@@ -1,5 +1,5 @@
-// Gives the users of the provider their permissions. The first matching grant decides roles and tenants. Later ones with the same only add
-// series, so that the admin of one tenant never becomes that of another.
+// Gives the users of the provider their permissions. The first matching grant decides roles and tenants. If it names series, later ones
+// with the same add those that they name. So the admin of one tenant never becomes that of another, and no later grant lifts a restriction.
 //
 // An earlier grant may be the narrower one. So no grant decides unless every earlier one is known not to match.
 import { ApiError } from '../../api/index.ts';
@@ -59,6 +59,11 @@ export class Grants {
     this.#hash = hashes.plain(JSON.stringify(grants.map(({ claims }) => claims))).slice(0, 32);
   }
 
+  /** Whether these claims have a verified value for each one that a grant names. */
+  areDecidedBy(claims: UserClaims): boolean {
+    return this.#grants.every(({ conditions }) => conditions.every(([{ path }, key]) => claims.has(path, key)));
+  }
+
   /** Throws ApiError if no grant matches, or too many, or if it is unknown which one is the first. */
   accountOf(subject: string, claims: UserClaims): Account {
     const outcomes = this.#grants.map((grant) => outcomeOf(grant, claims));
@@ -87,8 +92,7 @@ export class Grants {
     const [first] = matching;
     if (!first) return undefined;
     const alike = matching.filter(({ scope }) => scope === first.scope);
-    const isRestricted = alike.every(({ permitted }) => permitted);
-    const permitted = isRestricted ? joinSelectors(alike.flatMap((grant) => grant.permitted ?? [])) : undefined;
+    const permitted = first.permitted && joinSelectors(alike.flatMap((grant) => grant.permitted ?? []));
     return { name: nameOf(subject), displayName, roles: first.roles, tenants: first.tenants, permitted };
   }
 }

@@ -2,7 +2,7 @@
 // come from the current file: a cookie says only which grants its user matches, and ends if their claims change. A cached token ends
 // with the file that judged it.
 import { LRUCache } from 'lru-cache';
-import { ApiError, type ProviderLogIn, toApiError } from '../../api/index.ts';
+import { ApiError, redirectBytesMax, type ProviderLogIn, toApiError } from '../../api/index.ts';
 import { hourMs, minuteMs, present, secondMs } from '../../base/index.ts';
 import type { Hashes, HttpRequest } from '../../ports/index.ts';
 import { cookie, cookiesOf, Signer, type SigningKeys } from '../cookies.ts';
@@ -20,8 +20,6 @@ const cachedCountMax = 10_000;
 const exchangesCountMax = 16;
 const loginMs = 8 * hourMs;
 const attemptMs = 10 * minuteMs;
-/** Browsers drop a cookie above 4,096 bytes. */
-const returnBytesMax = 2600;
 /** Only a login shows whether the provider's other endpoints respond, and the next one may be days away. */
 const loginFailureMs = 15 * minuteMs;
 
@@ -130,19 +128,23 @@ export class SignOn {
   }
 
   /** As in ProviderLogIn. */
-  async begin(to: string, callback: Callback): ReturnType<ProviderLogIn['begin']> {
+  async begin(to: string | undefined, callback: Callback): ReturnType<ProviderLogIn['begin']> {
     const flow = this.#flowTo(callback);
     const { url, secrets } = await (await import('./code-flow.ts')).beginFlow(flow);
     const { state, ...others } = secrets;
-    const attempt = { ...others, to: Buffer.byteLength(JSON.stringify(to)) <= returnBytesMax ? to : undefined };
-    const written = this.#attempts.write(attempt, `${state} ${contextOf(flow)}`);
     const scope = { isSecure: callback.isSecure, path: callback.url.pathname };
-    return { location: url.href, cookies: [cookie(attemptCookie(state), written, attemptMs, scope)] };
+    const cookieOf = (attempt: typeof others & { to?: string | undefined }): string =>
+      cookie(attemptCookie(state), this.#attempts.write(attempt, `${state} ${contextOf(flow)}`), attemptMs, scope);
+    const whole = cookieOf({ ...others, to });
+    return {
+      location: url.href,
+      cookies: [url.href.length + whole.length <= redirectBytesMax ? whole : cookieOf(others)],
+    };
   }
 
   /** `request` is that of the callback. Throws ApiError. */
   async end(request: HttpRequest, callback: Callback): Promise<EndedLogin> {
-    const { loginRefusal } = await import('./code-flow.ts');
+    const { loginRefusal, RefusalOfNode } = await import('./code-flow.ts');
     const [flow, { clock, log }] = [this.#flowTo(callback), this.#ports];
     const state = new URLSearchParams(request.queryText).get('state') ?? '';
     const written = cookiesOf(request, attemptCookie(state))[0]?.value;
@@ -164,7 +166,8 @@ export class SignOn {
     } catch (error) {
       const { type, message: reason } = toApiError(error);
       log.warn('oidc-login-failed', { reason });
-      if (type === 'unavailable') this.#loginFailure = { reason, endMs: clock.monotonicMs() + loginFailureMs };
+      if (type === 'unavailable' || error instanceof RefusalOfNode)
+        this.#loginFailure = { reason, endMs: clock.monotonicMs() + loginFailureMs };
       throw error;
     } finally {
       this.#exchangesCount--;
@@ -176,7 +179,12 @@ export class SignOn {
     const { idToken, accessToken } = await exchangeCode(flow, queryText, secrets);
     const recipients = { audiences: [flow.login.id], clientIds: [] };
     const { claims } = await verifyToken(idToken, recipients, flow.provider, this.#ports.clock);
-    const userInfo = await fetchUserInfo(flow, accessToken, claims.sub);
+    const userInfo = await fetchUserInfo(flow, accessToken, claims.sub).catch((error: unknown) => {
+      // Without a claim, the user might skip a narrow grant and get a wider one. But some providers, such as AD FS, either put the
+      // groups into the ID token or give a token for UserInfo.
+      if (error instanceof ApiError && this.#withLogin().grants.areDecidedBy(new UserClaims([claims]))) return {};
+      throw error;
+    });
     return this.#withLogin().grants.accountOf(claims.sub, new UserClaims([claims, userInfo]));
   }
 

@@ -218,7 +218,12 @@ test('removal is advised only for the one member that is missing, and only if it
 });
 
 test('a member that responds but is not ready leaves no room for a failure', () => {
-  const { health, tolerance, events } = look(3, { c: { report: { ...atRest, hindrance: 'all other members refuse it.' } } });
-  assert.deepEqual([health.level, tolerance], ['warning', { level: 'none', text: 'The cluster cannot lose another node: c is not ready.' }]);
+  const { health, tolerance, events } = look(3, {
+    c: { report: { ...atRest, hindrance: 'all other members refuse it.' } },
+  });
+  assert.deepEqual(
+    [health.level, tolerance],
+    ['warning', { level: 'none', text: 'The cluster cannot lose another node: c is not ready.' }],
+  );
   assert.deepEqual(events, [{ level: 'warning', node: 'c', what: 'c is not ready: all other members refuse it.' }]);
 });

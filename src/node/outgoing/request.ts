@@ -89,7 +89,8 @@ function open({ method, headers, signal, idleMs, isLenient }: RequestHead, optio
     ...(isLenient && lenience),
     whileWanted,
     method,
-    headers,
+    // Web firewalls refuse a request without this header.
+    headers: { 'user-agent': 'Timbala', ...headers },
     signal,
     timeout: idleMs,
   } as ConnectionOptions);

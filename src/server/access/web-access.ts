@@ -8,7 +8,7 @@ import {
   type WebConfig,
 } from '../../access/index.ts';
 import type { LogInControl } from '../../api/index.ts';
-import type { HttpServer, HttpTls, Log } from '../../ports/index.ts';
+import type { HttpRequest, HttpServer, HttpTls, Log } from '../../ports/index.ts';
 import type { NodeConfig } from '../config.ts';
 import type { Origins } from '../origins.ts';
 import { type AccessHealth, accessHealth, restartReason } from './health.ts';
@@ -105,6 +105,9 @@ export class WebAccess {
     const [{ gate }, { externalUrl }] = [this, node];
     const isSecure = this.tls !== undefined || externalUrl?.protocol === 'https:';
     const site = { url: externalUrl && new URL(externalUrl.href.replace(/\/*$/, '/')), isSecure };
+    // A browser that comes by HTTP, past the proxy that ends TLS, would ignore a secure cookie.
+    const siteOf = (request: HttpRequest): typeof site =>
+      !this.tls && request.header('origin')?.startsWith('http:') ? { ...site, isSecure: false } : site;
     return {
       isOn: () => gate.isLogInOn,
       hasPasswords: () => gate.hasPasswords,
@@ -112,9 +115,9 @@ export class WebAccess {
       provider: () => gate.providerLogIn(site),
       logIn: async (user, password, request) => {
         const session = await gate.logIn(user, password);
-        return session && gate.replaceSession(request, session, site);
+        return session && gate.replaceSession(request, session, siteOf(request));
       },
-      logOut: (request) => gate.replaceSession(request, noSession, site),
+      logOut: (request) => gate.replaceSession(request, noSession, siteOf(request)),
       originRefusal: (request) => origins.refusal(request),
       hasUnsharedSession: (request) => lacksSharedKey(node) && sessionCookiesOf(request).length > 0,
       identify: async (request) => (await gate.identify(request)) ?? gate.namelessOf(request),

@@ -92,6 +92,7 @@ export class HttpFront {
       isInCluster: this.#config.cluster !== undefined,
       origins: this.#origins,
       gate: access.gate,
+      logIn: this.pageControls.logIn,
       anonymousClients: this.#anonymousClients,
       audit: new AuditLog(clock, log),
       traces: this.#traces,

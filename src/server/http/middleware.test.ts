@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { LogInControl } from '../../api/index.ts';
 import { SimClock } from '../../../sim/clock.ts';
 import { readParameterTexts, writeHandler, type WriteQueue } from '../../api/index.ts';
 import { mib, secondMs } from '../../base/index.ts';
@@ -43,6 +44,7 @@ const answerOf = (access: Access, handler: HttpHandler, rooms: Rooms, areTenants
     audit,
     origins: new Origins('.*', []),
     gate: { admit: async () => ({}) },
+    logIn: {} as LogInControl,
     anonymousClients: undefined,
     tenantSwitch: { isOn: areTenantsOn, turnOn: () => assert.fail('nobody is bound') },
     isAdminOn: true,

@@ -5,6 +5,8 @@ import {
   answeringErrors,
   ApiError,
   errorAnswer,
+  type LogInControl,
+  wayToLogIn,
   refuseOldCommand,
   refuseRestrictions,
   toApiError,
@@ -28,6 +30,7 @@ export interface Guards extends SettingOrigins {
   readonly log: Log;
   readonly origins: Origins;
   readonly gate: Pick<Gate, 'admit'>;
+  readonly logIn: LogInControl;
   readonly anonymousClients: AnonymousClients | undefined;
   readonly tenantSwitch: Pick<TenantSwitch, 'isOn' | 'turnOn'>;
   /** False: requests for `admin` and `rules` routes are refused. */
@@ -101,7 +104,9 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
   };
   const answer = guards.metrics.instrument(path, async (request) => {
     const admission: Admission =
-      access === 'public' ? {} : await guards.gate.admit(request, access, logInPath(request, up));
+      access === 'public'
+        ? {}
+        : await guards.gate.admit(request, access, () => wayToLogIn(guards.logIn, wantedPage(request, up), up));
     const { who, isAnonymous = false } = admission;
     // A browser will be sent to the login page, so only programs must get their tokens beforehand.
     if (isAnonymous && access !== 'public' && !isDirectlyFromBrowser(request))
@@ -203,16 +208,13 @@ async function audited(
   }
 }
 
-/**
- * Relative URL of the log-in page, with the way back to the requested page. `up` leads to the folder of the start page.
- */
-function logInPath({ path, queryText }: HttpRequest, up: string): string {
+/** The requested page, relative to the folder of the start page, to which `up` leads. */
+function wantedPage({ path, queryText }: HttpRequest, up: string): string {
   const way = path
     .split('/')
     .slice(-1 - up.length / 3)
     .join('/');
-  const to = queryText === '' ? way : `${way}?${queryText}`;
-  return `${up}login${to && `?to=${encodeURIComponent(to)}`}`;
+  return queryText === '' ? way : `${way}?${queryText}`;
 }
 
 /** A request whose body counts in a BodyRoom from its first byte until its answer begins. */
