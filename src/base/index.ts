@@ -27,6 +27,6 @@ export { type Handlers, RpcPeer, type Served, Transferred } from './rpc.ts';
 export { SeededRandom } from './random.ts';
 export { checked, runWithoutPause, uncounted, type Steps } from './steps.ts';
 export { type Attributes, Span, Trace } from './trace.ts';
-export { proxyUrlForm, proxyUrlOf, withoutPassword } from './urls.ts';
+export { hiddenText, maskedQuery, maskedUrl, proxyUrlForm, proxyUrlOf } from './urls.ts';
 export * from './units.ts';
 export { remembering } from './remembering.ts';

@@ -1,12 +1,23 @@
-// URLs that contain a user and a password.
+// URLs that may contain secrets: a user and a password, or the values of parameters, in which tokens are common.
+
+export const hiddenText = '<secret>';
 
 /**
- * The URL without user and password, for logs and status pages. Everything up to the last `@` goes, because people
+ * Everything up to the last `@` goes, because people
  * write `/`, `?` and `#` in passwords without encoding them, and mistype what comes before.
  */
-export function withoutPassword(url: string): string {
+function withoutPassword(url: string): string {
   return url.replace(/^(\s*(?:[a-z][a-z\d]*:\/\/|https?:\/?)).*@/is, '$1');
 }
+
+/** For logs and status pages. Other texts stay as they are. */
+export function maskedUrl(text: string): string {
+  const [, start = text, query = ''] = /^((?:\w+:\/)?\/[^?]*)(\?.*)$/is.exec(withoutPassword(text)) ?? [];
+  return withoutPassword(start) + maskedQuery(query);
+}
+
+/** A parameter without a value may be a token itself. */
+export const maskedQuery = (query: string): string => query.replaceAll(/(?<=[?&])([^&=]*=)?[^&]+/g, `$1${hiddenText}`);
 
 export const proxyUrlForm =
   'of the form http://HOST:PORT, or https://, with NAME:PASSWORD@ before the host for authentication. ' +

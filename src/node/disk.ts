@@ -165,7 +165,7 @@ export class NodeDisk implements Disk {
   /** `root`: the data directory, which is created with its parents if it is missing. */
   constructor(root: string) {
     this.#root = root;
-    attempt('make directory', root, () => fs.mkdirSync(root, { recursive: true }));
+    attempt('make directory', root, () => fs.mkdirSync(root, { recursive: true, mode: 0o750 }));
   }
 
   #resolve(path: string): string {

@@ -1,5 +1,5 @@
 // HTTP requests that a node sends itself. It does not follow redirects, so that data go only to the address that an operator has named.
-import { kib, reportIfBug, TimbalaError, withoutPassword } from '../base/index.ts';
+import { kib, reportIfBug, TimbalaError, maskedUrl } from '../base/index.ts';
 import {
   type ClientOptions,
   type DnsAddress,
@@ -68,7 +68,7 @@ export class NodeHttpClient implements HttpClient, StreamingClient {
       reportIfBug(cause);
       const reason = explainedFailure(cause, url);
       const what = proxy ? `through the proxy ${proxy.origin}: ${reason}` : reason;
-      throw new TimbalaError('HTTP_NOT_SENT', { place: withoutPassword(url), what }, { cause });
+      throw new TimbalaError('HTTP_NOT_SENT', { place: maskedUrl(url), what }, { cause });
     }
   }
 

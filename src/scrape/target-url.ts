@@ -1,8 +1,8 @@
 // The URL of a target. Browsers, and so the class URL, read a host in their own way: they refuse `web.1` and the zone of an IPv6 address,
 // and take 10.0.0.010 for 10.0.0.8. Here a host is what the operator has written, as in Prometheus.
+import { maskedUrl } from '../base/index.ts';
 import { compareUtf8, type Labels } from '../model/index.ts';
 import { withHostname } from '../targets/client/index.ts';
-import { maskedUrl } from '../targets/index.ts';
 import type { ScrapeJob } from './settings/index.ts';
 
 export const parameterPrefix = '__param_';

@@ -236,8 +236,11 @@ test('the error for a wrong URL does not show its password', () => {
 });
 
 test('status pages show options without the passwords in URLs', () => {
-  const flags = optionFlags({ 'trace-url': 'https://tracer:p@ss@collector:4318/v1/traces', 'data-directory': 'a@b' });
-  assert.equal(flags['trace-url'], 'https://collector:4318/v1/traces');
+  const flags = optionFlags({
+    'trace-url': 'https://tracer:p@ss@collector:4318/v1/traces?key=hidden',
+    'data-directory': 'a@b',
+  });
+  assert.equal(flags['trace-url'], 'https://collector:4318/v1/traces?key=<secret>');
   assert.equal(flags['data-directory'], 'a@b');
 });
 

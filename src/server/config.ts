@@ -3,7 +3,7 @@ import ipaddr from 'ipaddr.js';
 import type { Role } from '../access/index.ts';
 import type { InterfaceFiles } from '../api/index.ts';
 import type * as z from 'zod';
-import { TimbalaError, withoutPassword } from '../base/index.ts';
+import { TimbalaError, maskedUrl } from '../base/index.ts';
 import type { OtlpSettings } from '../wire/index.ts';
 import { type HostPort, type OptionName, optionNames, options, type RetentionOption } from './options.ts';
 
@@ -101,7 +101,7 @@ export function parseConfig(
     const parsed = schema.safeParse(text);
     if (!parsed.success) {
       const reason = parsed.error.issues[0]?.message ?? 'invalid';
-      throw new TimbalaError('OPTION_INVALID', `--${name} ${JSON.stringify(withoutPassword(text))}: ${reason}`);
+      throw new TimbalaError('OPTION_INVALID', `--${name} ${JSON.stringify(maskedUrl(text))}: ${reason}`);
     }
     return parsed.data as z.output<(typeof options)[Name]['schema']>;
   };

@@ -13,7 +13,7 @@ import {
   minuteMs,
   secondMs,
   weekMs,
-  withoutPassword,
+  maskedUrl,
   yearMs,
 } from '../base/index.ts';
 import { compileRegex, tenantLabel, valueKindLabel } from '../model/index.ts';
@@ -535,7 +535,5 @@ export function environmentName(name: OptionName): string {
 
 /** Every option with its text or default, for the status pages. Passwords in URLs are removed. */
 export function optionFlags(given: Readonly<Partial<Record<OptionName, string>>>): Record<string, string> {
-  return Object.fromEntries(
-    optionNames.map((name) => [name, withoutPassword(given[name] ?? options[name].defaultText)]),
-  );
+  return Object.fromEntries(optionNames.map((name) => [name, maskedUrl(given[name] ?? options[name].defaultText)]));
 }

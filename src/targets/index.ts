@@ -3,4 +3,4 @@ export { confinedFiles, type Confinement, generatedPath, type MaybeGenerated, po
 export { discoveries, type DiscoveriesSettings, refuseClosedDiscoveries, targetGroups } from './discovery-keys.ts';
 export { checkLogIns, type FilesAndChecks, type RefuseKeys } from './log-in-checks.ts';
 export { httpUrl, logInKeys, type LogInSettings } from './log-in.ts';
-export { maskedLabels, maskedSettings, maskedUrl } from './secrets.ts';
+export { maskedLabels, maskedSettings } from './secrets.ts';

@@ -1,20 +1,9 @@
 // Masks what must not leave a node: passwords, keys, headers, and the values of URL parameters, in which tokens are common.
-import { withoutPassword } from '../base/index.ts';
+import { hiddenText, maskedQuery, maskedUrl } from '../base/index.ts';
 import type { Labels } from '../model/index.ts';
-
-const hiddenText = '<secret>';
 
 const secretKeys =
   /^(?:password|credentials|(bearer_)?token|(access_|secret_)?key|client_secret|\w*params|\w*headers|proxy_connect_header|__param_.*)$/s;
-
-/** Other texts stay as they are. */
-export function maskedUrl(text: string): string {
-  const [, start = text, query = ''] = /^((?:\w+:\/)?\/[^?]*)(\?.*)$/is.exec(withoutPassword(text)) ?? [];
-  return withoutPassword(start) + maskedQuery(query);
-}
-
-/** A parameter without a value may be a token itself. */
-const maskedQuery = (query: string): string => query.replaceAll(/(?<=[?&])([^&=]*=)?[^&]+/g, `$1${hiddenText}`);
 
 /** Also for an address without a scheme. The expressions of relabeling stay as they are. */
 const maskedText = (text: string): string =>

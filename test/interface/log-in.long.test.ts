@@ -49,3 +49,41 @@ test('an old link leads to the page to log in, then to where it was meant to lea
     removeDirectory(directory);
   }
 });
+
+test('a logout leaves no result behind Back, says if it has failed, and a login works past the proxy that ends TLS', async (t) => {
+  const browser = await openBrowser({ ignoreDefaultArgs: ['--disable-back-forward-cache'] });
+  if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
+  t.after(() => browser.close());
+  const directory = temporaryDirectory('log-out');
+  const file = join(directory, 'web.yml');
+  writeFileSync(file, `basic_auth_users: {alice: ${hashSync('correct horse', 4)}}`);
+  const extraArguments = [
+    '--web-config-file',
+    file,
+    '--web-external-url=https://timbala.example',
+    '--http-host-names=node-1.example',
+  ];
+  const node = await startTimbala({ directory: join(directory, 'node'), extraArguments });
+  t.after(() => node.stop().then(() => removeDirectory(directory)));
+  const page = await browser.newPage({ locale: 'en-US' });
+  // Unlike an address of loopback, this name counts as insecure. The address is too long for a redirect.
+  const site = node.url.replace('127.0.0.1', 'node-1.example');
+  await page.goto(`${site}/query?g0.expr=vector(42)${'%20'.repeat(1200)}&g0.tab=table`);
+  await page.getByLabel('Name').fill('alice');
+  await page.getByLabel('Password').fill('correct horse');
+  await page.keyboard.press('Enter');
+  await page.getByRole('cell', { name: '42', exact: true }).waitFor();
+
+  await page.route('**/logout', (route) => route.abort(), { times: 1 });
+  await page.getByRole('button', { name: 'alice' }).click();
+  await page.getByRole('button', { name: 'Log out' }).click();
+  await page.getByRole('alert').getByText('You are still logged in').waitFor();
+
+  await page.evaluate(`addEventListener('pageshow', () => (sessionStorage.shown = document.body.checkVisibility()))`);
+  await page.getByRole('button', { name: 'Log out' }).click();
+  await page.getByLabel('Name').waitFor();
+  // Playwright does not follow a page that comes from the cache, so this waits for the one that is loaded after it.
+  await Promise.all([page.waitForURL(/query/), page.evaluate('history.back()')]);
+  await page.getByLabel('Name').waitFor();
+  assert.equal(await page.evaluate('sessionStorage.shown'), 'false');
+});

@@ -3,18 +3,29 @@
 import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core';
+import {
+  type Browser,
+  type BrowserContextOptions,
+  type LaunchOptions,
+  chromium,
+  type Locator,
+  type Page,
+} from 'playwright-core';
 import { findChromium } from '../support/browser.ts';
 import { repositoryRoot } from '../support/servers.ts';
 
 const screenshotDirectory = join(repositoryRoot, 'build', 'screenshots');
 
 /** Undefined where there is no Chromium. */
-export async function openBrowser(): Promise<Browser | undefined> {
+export async function openBrowser(options: LaunchOptions = {}): Promise<Browser | undefined> {
   const executablePath = findChromium();
   if (executablePath === undefined) return undefined;
   // Root, as which containers run, has no sandbox; and no name leads out of this machine.
-  return chromium.launch({ executablePath, args: ['--no-sandbox', '--host-resolver-rules=MAP * 127.0.0.1'] });
+  return chromium.launch({
+    ...options,
+    executablePath,
+    args: ['--no-sandbox', '--host-resolver-rules=MAP * 127.0.0.1'],
+  });
 }
 
 export class WatchedPage {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { chmodSync, existsSync, mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, readdirSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -35,7 +35,7 @@ test('a writer makes its folder with its first object, and parents only if it is
   assert.deepEqual([await keysOf(objects), existsSync(url)], [[], false]);
   await objects.put('key', bytesOf('x'));
   assert.deepEqual(readdirSync(url), ['key']);
-  const made = await openObjectStore(nested, 'create');
+  const made = await openObjectStore(nested, 'write');
   await made.put('key', bytesOf('x'));
   removeDirectory(url);
   await assert.rejects(made.put('key', bytesOf('x')), { code: 'OBJECTS_MISSING' });
@@ -180,4 +180,14 @@ test("objects that hang take none of a node's threads, and do not keep it from e
     console.log('synced');
     process.exit();`;
   assert.equal(await runProgram(program), 'synced\n');
+});
+
+test('other users can read nothing that a backup has created', async () => {
+  const url = newPath();
+  await (await openObjectStore({ url }, 'create')).put('a/b', bytesOf('secret'));
+  const paths = ['', ...readdirSync(url, { recursive: true, encoding: 'utf8' })];
+  assert.deepEqual(
+    paths.filter((path) => statSync(join(url, path)).mode & 0o007),
+    [],
+  );
 });

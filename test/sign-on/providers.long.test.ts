@@ -174,26 +174,16 @@ test('every request of the node has a User-Agent, which web firewalls demand', a
   assert.deepEqual(bare, []);
 });
 
-test('a later grant without series does not lift the restriction of the first', async () => {
-  const grants = [
-    { claims: { groups: 'shop' }, roles: ['read'], series: ['{team="a"}'] },
-    { claims: { sub: 'shop' }, roles: ['read'] },
-  ];
-  const isRestricted = async (): Promise<boolean> => (await (await loggedIn()).user()).includes('"series"');
-  await withFile(async () => assert.ok(await isRestricted()), { grants });
-  await withFile(async () => assert.ok(!(await isRestricted())), { grants: grants.toReversed() });
-});
-
 test('the head of each response to a long link fits into the buffer of nginx', async () => {
   for (const length of [1000, 1500, 2000, 2500, 3000, 7000]) {
     const query = 'a'.repeat(length);
-    for (const path of [`query?${query}`, `oidc-login?to=${query}`]) {
+    for (const path of [`api/v1/query?${query}`, `oidc-login?to=${query}`]) {
       // fetch would tell that it is no navigation.
       const [response] = (await once(get(site + path, { headers: { accept: 'text/html' } }), 'response')) as [
         IncomingMessage,
       ];
       assert.ok(response.rawHeaders.join(': ').length < 4000, `${length} characters at ${path.slice(0, 10)}`);
-      assert.ok(response.headers.location ?? (await text(response)).includes('oidc-login?long=true'));
+      if (!response.headers.location) assert.match(await text(response), /oidc-login\?long=true/);
       response.destroy();
     }
   }

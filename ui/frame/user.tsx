@@ -1,11 +1,37 @@
 // Who is logged in, what they may see, the choice among their tenants, and the way out; nothing on a node that asks nobody for a name.
+import { useState } from 'preact/hooks';
 import { ask, chosenTenant, nodeUrl } from '../base/node-api.ts';
 import { useLoaded } from '../base/loaded.ts';
 import { askUser, chooseTenant, user } from '../base/user.ts';
 
-async function logOut(): Promise<void> {
-  await fetch(new URL('logout', nodeUrl), { method: 'POST' });
-  location.assign(new URL('login', nodeUrl));
+// The browser keeps the pages of its history, with their results. They are hidden meanwhile and loaded again, so that Back shows nothing
+// after a logout.
+addEventListener('pagehide', ({ persisted }) => {
+  if (persisted && user.value?.isLogInOn) document.documentElement.style.display = 'none';
+});
+addEventListener('pageshow', ({ persisted }) => {
+  if (persisted && user.value?.isLogInOn) location.reload();
+});
+
+function LogOut() {
+  const [hasFailed, setHasFailed] = useState(false);
+  const logOut = async (): Promise<void> => {
+    const response = await fetch(new URL('logout', nodeUrl), { method: 'POST' }).catch(() => undefined);
+    if (response?.ok) location.assign(new URL('login', nodeUrl));
+    else setHasFailed(true);
+  };
+  return (
+    <>
+      <button type="button" onClick={() => void logOut()}>
+        Log out
+      </button>
+      {hasFailed && (
+        <p role="alert">
+          You are still logged in, because the node does not respond. Try again, or delete the cookies of this site.
+        </p>
+      )}
+    </>
+  );
 }
 
 /** For a user of all tenants: those that have series. It asks for all, whichever is chosen. */
@@ -60,9 +86,7 @@ export function User() {
               </ul>
             </div>
           )}
-          <button type="button" onClick={() => void logOut()}>
-            Log out
-          </button>
+          <LogOut />
         </div>
       </div>
     </>

@@ -24,8 +24,11 @@ export function resolveAliases(
   const resolve = (node: unknown): unknown => {
     if (isPair(node)) [node.key, node.value] = [resolve(node.key), resolve(node.value)];
     if (isAlias(node)) {
-      const anchor = anchors.get(node.source) ?? refuse(node, `no anchor &${node.source} comes before this alias`);
-      const sizeBytes = anchor.sizeBytes ?? refuse(node, `the anchor &${node.source} contains its own alias`);
+      // An error does not name the alias, because that may be a password without quotes.
+      const anchor =
+        anchors.get(node.source) ??
+        refuse(node, 'no anchor comes before this alias; a text that begins with * needs quotes');
+      const sizeBytes = anchor.sizeBytes ?? refuse(node, 'an anchor contains its own alias');
       totalBytes += sizeBytes;
       budget.usedBytes += sizeBytes;
       if (budget.usedBytes > budget.bytesMax)

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as z from 'zod';
+import { TimbalaError } from '../../base/index.ts';
 import { ConfigFile, integer, list, section, wholeNumber } from './index.ts';
 
 const read = (yaml: string): ConfigFile => new ConfigFile(yaml, 'f.yml', 'CONFIG_FILE');
@@ -41,8 +42,8 @@ test('a mistake names its line, also after lax text and behind an alias', () => 
     ['a: b\nc: [d,\n  e\n\n\n', /line 2: Missing closing ]/],
     ['a: "\\\'\\\'\\\'"\nb: "\\q"\n', /line 2: Invalid escape/],
     ['a: b\na: c\n', /line 2: Map keys must be unique/],
-    ['a: b\nc: *d\n', /line 2: no anchor &d/],
-    ['a: &b\n  - *b\n', /line 2: the anchor &b contains its own alias/],
+    ['a: b\nc: *d\n', /line 2: no anchor/],
+    ['a: &b\n  - *b\n', /line 2: an anchor contains its own alias/],
     ['a: b\n---\nc: d\n', /line 2: a second YAML document/],
   ] as const;
   for (const save of savings) {
@@ -88,4 +89,34 @@ test('a required key that is misspelt is reported as unknown, with its line', ()
     ['- size: 1\n- count: 1\n  szie: 2', /line 2: entries.0.count: expected a whole number$/],
   ] as const;
   for (const [entries, message] of mistakes) assert.throws(() => read(`entries:\n${entries}`).parse(schema), message);
+});
+
+test('no error quotes a password, whatever sign it begins with or contains', () => {
+  const signs = Array.from({ length: 94 }, (_, index) => String.fromCodePoint(33 + index));
+  const passwords = signs.flatMap((sign) => [
+    `${sign}hunter2`,
+    `${sign} hunter2`,
+    `a${sign}hunter2`,
+    `"\\U${sign}hunter2"`,
+    `'a'${sign}hunter2`,
+  ]);
+  const texts = passwords.flatMap((each) => [
+    `a:\n  password: ${each}\n`,
+    `a: {username: b, password: ${each}}`,
+    `a: {password:${each}}`,
+  ]);
+  let refusedCount = 0;
+  for (const text of texts) {
+    try {
+      const { a } = read(text).content as { a: object };
+      assert.doesNotMatch(Object.keys(a).join(), /hunter/, text);
+    } catch (error) {
+      if (!(error instanceof TimbalaError)) throw error;
+      assert.match(error.message, /line \d/, text);
+      assert.doesNotMatch(error.message, /hunter/, text);
+      refusedCount++;
+    }
+  }
+  assert.ok(refusedCount > 100);
+  assert.doesNotThrow(() => read('labels: {severity:page}'));
 });

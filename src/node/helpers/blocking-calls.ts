@@ -16,7 +16,8 @@ export const blockingCalls = {
   realpath: (path: string) => realpath(path),
   readdir: (path: string) => readdir(path),
   /** Returns the first folder that it has made. */
-  mkdir: (path: string) => mkdir(path, { recursive: true }),
+  // A backup is closed to other users, like the data directory. The umask decides whether the group may write.
+  mkdir: (path: string) => mkdir(path, { recursive: true, mode: 0o770 }),
   rmdir: (path: string) => rmdir(path),
   unlink: (path: string) => unlink(path),
   rename: (from: string, to: string) => rename(from, to),
@@ -29,7 +30,7 @@ export const blockingCalls = {
 
   /** The first piece creates the file, and the last one syncs all of it. */
   async writePiece(path: string, bytes: Uint8Array, offset: number, isLast: boolean): Promise<void> {
-    await using file = await open(path, offset === 0 ? 'wx' : 'r+');
+    await using file = await open(path, offset === 0 ? 'wx' : 'r+', 0o660);
     for (let done = 0; done < bytes.length;)
       done += (await file.write(bytes, done, bytes.length - done, offset + done)).bytesWritten;
     if (isLast) await file.sync();

@@ -1,10 +1,9 @@
 // The Alertmanagers of one entry of the file: what its discoveries have found, after relabeling. While it has none, its alerts wait.
-import { fallBackTo, type Steps } from '../../base/index.ts';
+import { fallBackTo, maskedUrl, type Steps } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import type { Hashes } from '../../ports/index.ts';
 import { type Relabeling, relabelingOf } from '../../relabel/index.ts';
 import { type FoundGroup, LabelDraft, type TargetSource } from '../../targets/discovery/index.ts';
-import { maskedUrl } from '../../targets/index.ts';
 import type { AlertNotice, Delivery } from '../contracts.ts';
 import type { AlertingSettings, AlertmanagerSettings } from '../settings/index.ts';
 import { MergedAlerts } from './merged-alerts.ts';

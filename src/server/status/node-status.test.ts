@@ -8,7 +8,7 @@ test('a node reports its options, memory and limits, and redirects Prometheus’
   const { node, url } = await startTestNode(undefined, {
     retention: '90d',
     memory: '384MiB',
-    'trace-url': 'http://me:hidden@127.0.0.1:1/v1/traces',
+    'trace-url': 'http://me:hidden@127.0.0.1:1/v1/traces?key=hidden',
   });
   try {
     await node.ready;
@@ -20,7 +20,7 @@ test('a node reports its options, memory and limits, and redirects Prometheus’
       'http-advertise-addr': 'test:1',
       retention: '90d',
       memory: '384MiB',
-      'trace-url': 'http://127.0.0.1:1/v1/traces',
+      'trace-url': 'http://127.0.0.1:1/v1/traces?key=<secret>',
     });
     assert.equal(data.options.find(({ name }) => name === 'retention')?.variable, 'TIMBALA_RETENTION');
     assert.equal(data.memory.limitBytes, memoryBytesMin);

@@ -1,7 +1,7 @@
 // The answer of GET /api/v1/status/node (docs/status-api.md): the node itself, its options, its memory, its limits and its
 // problems.
 import type { NodeStatusPage, OptionStatus } from '../../api/index.ts';
-import { withoutPassword } from '../../base/index.ts';
+import { maskedUrl } from '../../base/index.ts';
 import type { IngesterStatus } from '../../storage/index.ts';
 import { queriesWaitingMax, queryTimeoutMs } from '../../scheduler/index.ts';
 import { formsBytesMax, writeBodyBytesMax, writeQueueBytesMax } from '../bounds.ts';
@@ -46,6 +46,6 @@ export function nodeStatusPage(sources: NodeStatusSources): NodeStatusPage {
 
 function optionStatus(name: OptionName, given: string | undefined): OptionStatus {
   const { defaultText, help } = options[name];
-  const value = withoutPassword(given ?? defaultText);
+  const value = maskedUrl(given ?? defaultText);
   return { name, variable: environmentName(name), value, isDefault: value === defaultText, help };
 }

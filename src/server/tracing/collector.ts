@@ -2,7 +2,7 @@
 // batch is sent again, as OTLP/HTTP asks. Only a limited number of traces wait meanwhile. Further ones are dropped, so
 // that traces never delay requests.
 import * as z from 'zod';
-import { errorMessage, hasCode, minuteMs, reportIfBug, secondMs, withoutPassword } from '../../base/index.ts';
+import { errorMessage, hasCode, minuteMs, reportIfBug, secondMs, maskedUrl } from '../../base/index.ts';
 import {
   type ClientOptions,
   type Clock,
@@ -66,7 +66,7 @@ export class Collector {
   collect(finished: FinishedTrace): void {
     if (this.#waiting.length >= waitingMax) {
       this.#lost.droppedCount++;
-      return this.#tell(`${waitingMax} traces are waiting for ${withoutPassword(this.#url)} already`);
+      return this.#tell(`${waitingMax} traces are waiting for ${maskedUrl(this.#url)} already`);
     }
     this.#waiting.push(finished);
     if (!this.#isSending) void this.#sendWaiting();
@@ -109,7 +109,7 @@ export class Collector {
       return { reason: errorMessage(error), waitMs: hasCode(error, 'HTTP_TLS') ? Number.POSITIVE_INFINITY : 0 };
     }
     const { status, headers } = answer;
-    const reason = `${withoutPassword(this.#url)} responded with ${status}`;
+    const reason = `${maskedUrl(this.#url)} responded with ${status}`;
     if (repeatedStatuses.has(status)) return { reason, waitMs: this.#retryAfterMs(headers['retry-after'] ?? '') };
     if (status < 200 || status > 299) return { reason, waitMs: Number.POSITIVE_INFINITY };
     // Rejected spans must not be sent again.

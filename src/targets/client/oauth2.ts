@@ -1,10 +1,9 @@
 // The token of a job that uses OAuth 2, with the grant for clients (RFC 6749, 4.4). All its targets share one. It stays in use until
 // it expires or there is a new one, so neither a target that refuses it nor an issuer that fails takes other targets down.
-import { composeText, errorFields, hourMs, minuteMs, reportIfBug, secondMs } from '../../base/index.ts';
+import { composeText, errorFields, hourMs, maskedUrl, minuteMs, reportIfBug, secondMs } from '../../base/index.ts';
 import type { ClientOptions, Clock, HttpClient, HttpClientAnswer } from '../../ports/index.ts';
 import type { ClientSettings } from '../client-settings.ts';
 import type { LogInSettings } from '../log-in.ts';
-import { maskedUrl } from '../secrets.ts';
 
 type Given = NonNullable<LogInSettings['oauth2']>;
 type Fields = Readonly<Record<string, unknown>>;

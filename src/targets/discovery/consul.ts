@@ -1,12 +1,11 @@
 // Discovery by Consul's catalog, with Prometheus's labels. It asks once in each `refresh_interval`.
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { errorText, reportIfBug } from '../../base/index.ts';
+import { errorText, maskedUrl, reportIfBug } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import { JobClient } from '../client/job-client.ts';
 import type { ConsulSettings } from '../discovery-keys.ts';
 import type { LogInSettings } from '../log-in.ts';
-import { maskedUrl } from '../secrets.ts';
 import {
   hostAndPort,
   ListedGroup,

@@ -1,9 +1,9 @@
 // Discovery of a Docker daemon's containers, with Prometheus's labels.
 import * as z from 'zod';
+import { maskedUrl } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import { JobClient } from '../client/job-client.ts';
 import type { DockerSettings } from '../discovery-keys.ts';
-import { maskedUrl } from '../secrets.ts';
 import { DockerApi } from './docker-api.ts';
 import {
   hostAndPort,

@@ -1,10 +1,9 @@
 // Discovery by files, HTTP and DNS.
 import * as z from 'zod';
-import { beside, errorText, hasCode, reportIfBug, secondMs } from '../../base/index.ts';
+import { beside, errorText, hasCode, maskedUrl, reportIfBug, secondMs } from '../../base/index.ts';
 import { ConfigFile, list, mapOf, section } from '../../documents/yaml/index.ts';
 import { JobClient, parseJson } from '../client/job-client.ts';
 import { type DiscoveriesSettings, targetGroups } from '../discovery-keys.ts';
-import { maskedUrl } from '../secrets.ts';
 import { type DiscoveryMemory, NoDiscoveryMemory } from './memory.ts';
 import {
   dnsTarget,
