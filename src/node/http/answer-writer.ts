@@ -7,6 +7,11 @@ import type { HttpAnswer, Log } from '../../ports/index.ts';
 /** A client that reads nothing for this long is disconnected. */
 const stallTimeoutMs = minuteMs;
 const unreadBytesMax = 64 * mib;
+/**
+ * A streamed response to HTTP/1.0 gets a length if it has at most this size. A larger one is sent in chunks, although only HTTP/1.1 has
+ * them. Such requests come from proxies, which read chunks all the same: nginx before 1.29.7 asks in HTTP/1.0 by default.
+ */
+const heldBytesMax = 8 * mib;
 // How much of a refused body is read and discarded, to keep the connection. For longer bodies, the connection is
 // closed.
 const discardedBodyBytesMax = 8 * mib;
@@ -39,12 +44,29 @@ export class AnswerWriter {
       if (response.writableLength > 0) await this.#taken(response, 'finish');
       return;
     }
-    response.writeHead(status, headers);
-    for await (const chunk of body) {
-      if (response.destroyed) return;
-      if (!response.write(chunk, () => discardIfLarge(chunk))) await this.#taken(response, 'drain');
+    // Without a length or chunks, a closed connection would be the sign of both success and failure.
+    const held: Uint8Array[] = [];
+    let heldBytes = message.httpVersion === '1.0' ? 0 : Infinity;
+    const begin = (): void =>
+      void (response.headersSent || response.writeHead(status, { ...headers, 'transfer-encoding': 'chunked' }));
+    try {
+      for await (const chunk of body) {
+        if (response.destroyed) return;
+        held.push(chunk);
+        if ((heldBytes += chunk.length) <= heldBytesMax) continue;
+        begin();
+        for (const each of held.splice(0))
+          if (!response.destroyed && !response.write(each, () => discardIfLarge(each)))
+            await this.#taken(response, 'drain');
+      }
+    } catch (error) {
+      // All clients see a failure in the same way: the response begins, and has no end.
+      begin();
+      response.flushHeaders();
+      throw error;
     }
-    response.end();
+    if (response.headersSent) response.end();
+    else await this.write(message, response, { ...answer, body: Buffer.concat(held) });
   }
 
   /** Cuts an answer off. The client notices that the end is missing. */
