@@ -17,6 +17,7 @@ import { benchForward } from './forward.ts';
 import { benchHistograms } from './histograms.ts';
 import { benchImport } from './import.ts';
 import { benchIngest } from './ingest.ts';
+import { benchInputs } from './inputs.ts';
 import { benchLastHour } from './last-hour.ts';
 import { findPeers } from './peers.ts';
 import { benchPanels } from './panels.ts';
@@ -50,9 +51,11 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- restart [--node-option=OPTION]… [options]
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
+       npm run bench -- inputs [--scenario=PATTERN] [--rounds=N]
        npm run bench -- placement
 docs/benchmarks.md describes those that compare with other systems. The others show:
   capacity                   what a node with millions of series costs to fill, restart and flush
+  inputs                     that ten times the size of a request takes at most 15 times the CPU time
   merges                     that merges cost no more for a series on a larger node
   memory                     that a small node keeps its limit and every sample in a flood of new series
   placement                  how evenly the members share the partitions
@@ -129,6 +132,7 @@ const ofOneVersion = new Set([
   'usage',
   'cluster-growth',
   'forward',
+  'inputs',
   'memory',
   'merges',
   'placement',
@@ -274,6 +278,8 @@ if (positionals[0] === 'placement') {
   benchPlacement();
   process.exit();
 }
+if (positionals[0] === 'inputs')
+  process.exit((await benchInputs(Number(flags.rounds), new RegExp(flags.scenario ?? ''))) ? 0 : 1);
 if (positionals[0] === 'memory') {
   const limits = flags.memory.split(',');
   const directory = flags.directory ? resolve(flags.directory) : temporaryDirectory('bench');

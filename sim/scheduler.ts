@@ -54,6 +54,7 @@ export class SchedulerWorld {
   readonly #agenda: { readonly atMs: number; readonly happen: () => void }[] = [];
   #state;
   #nowMs = 0;
+  #diedMs = -Infinity;
   #wakeMs = Infinity;
   #nextId = 1;
 
@@ -237,6 +238,7 @@ export class SchedulerWorld {
   #die(worker: number): void {
     if (worker === 0 || !this.#workers.delete(worker)) return;
     this.#count('died');
+    this.#diedMs = this.#nowMs;
     this.#tell({ kind: 'died', worker });
     for (const played of this.#in(worker)) this.#end(played);
   }
@@ -302,7 +304,8 @@ export class SchedulerWorld {
     assert.ok(!helpers.some(({ worker }) => working.has(worker)), 'a helper is recalled when its worker gets a job');
     for (const { job, worker, isRetry, sinceMs } of all) {
       if (worker !== undefined) continue;
-      if (job.kind === 'query' && !isRetry)
+      // After the death of the last worker, queries wait for the next.
+      if (job.kind === 'query' && !isRetry && this.#nowMs > this.#diedMs + secondMs)
         assert.equal(clientsCount, activeMax, 'no query waits while a slot is free');
       // It may queue behind other reads, each of which begins in time and is short.
       if (job.kind === 'read') assert.ok(this.#nowMs - sinceMs <= 4 * secondMs, 'a read waits for memory only briefly');

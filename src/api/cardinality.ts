@@ -1,9 +1,9 @@
 // /api/v1/cardinality: counts series by metric and label over any range, beside the counts of the day before. Each
 // series counts once. If there are many, the same sample of them is counted on both days.
 import { dayMs, hourMs } from '../base/index.ts';
-import { type Matcher, metricNameLabel } from '../model/index.ts';
+import { metricNameLabel } from '../model/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, optionalTimeParameter, type QueryContext } from './call.ts';
-import { withoutParameterName } from './discovery.ts';
+import { anySelectorsParameter } from './discovery.ts';
 import { invalidParameter } from './errors.ts';
 import { successJson } from './expressions.ts';
 import { chooseShare, sampleSeries } from './series-sample.ts';
@@ -22,7 +22,7 @@ export async function answerCardinality(context: QueryContext, call: ApiCall): P
   const label = parameters.get('label');
   const rowsCount = parameters.limit() ?? rowsDefault;
   if (rowsCount > rowsMax) throw invalidParameter('limit', `limit must not exceed ${rowsMax}`);
-  const asked = { selectors: selectorsOf(context, call), startMs, endMs };
+  const asked = { selectors: anySelectorsParameter(context.parse, call.parameters), startMs, endMs };
   const before = { ...asked, startMs: startMs - comparedMs, endMs: endMs - comparedMs };
   const control = call.control(undefined);
   // The day before may have more series.
@@ -45,17 +45,6 @@ function oneOf<Word extends string>(text: string, name: string, words: readonly 
     throw invalidParameter(name, `cannot parse ${JSON.stringify(text)}: ${words.join(' or ')} is expected`);
   }
   return word;
-}
-
-/** Without a selector, every series counts. */
-function selectorsOf({ parse }: QueryContext, { parameters }: ApiCall): (readonly Matcher[])[] {
-  return parameters.all('match[]').map((text) => {
-    try {
-      return parse.parseSelector(text);
-    } catch (error) {
-      throw withoutParameterName(error);
-    }
-  });
 }
 
 interface Tallies {

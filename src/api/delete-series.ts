@@ -49,7 +49,7 @@ export function deleteParameters(
   if (parameters.all('match[]').length === 0) throw new ApiError('bad_data', 'no match[] parameter provided');
   const startMs = optionalTimeParameter({ numbers }, { parameters }, 'start', Number.MIN_SAFE_INTEGER);
   const endMs = optionalTimeParameter({ numbers }, { parameters }, 'end', Number.MAX_SAFE_INTEGER);
-  const selectors = selectorsParameter(parse, parameters, (reason) => invalidParameter('match[]', reason));
+  const selectors = selectorsParameter(parse, parameters, (reason) => invalidParameter('match[]', reason), 'kept');
   // A delete applies to the stored series, where this label would choose among floats, histograms and exemplars.
   if (selectors.flat().some(({ name }) => name === valueKindLabel)) {
     throw invalidParameter('match[]', `the label ${valueKindLabel} is reserved, and no series has it; leave it out`);

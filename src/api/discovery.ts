@@ -1,5 +1,5 @@
 // Discovery of series and labels: /api/v1/series and the owners of series, /api/v1/labels, /api/v1/label/:name/values.
-import type { Matcher } from '../model/index.ts';
+import { type Matcher, SelectorBudget } from '../model/index.ts';
 import type { LabelRequest } from '../promql/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, optionalTimeParameter, type QueryContext } from './call.ts';
 import { ApiError, invalidParameter, shownText } from './errors.ts';
@@ -72,19 +72,29 @@ function labelRequest(
   return { selectors, startMs, endMs, limit: limit === undefined ? undefined : limit + 1 };
 }
 
-/** The selectors of `match[]`. A series must match all matchers of one of them. */
+/** The selectors of `match[]`. A series must match all matchers of one of them. `use`: how long the node keeps them. */
+export function anySelectorsParameter(
+  parse: QueryContext['parse'],
+  parameters: Parameters,
+  selectorError = withoutParameterName,
+  use: 'query' | 'kept' = 'query',
+): (readonly Matcher[])[] {
+  const budget = new SelectorBudget(use);
+  try {
+    return parameters.all('match[]').map((text) => parse.parseSelector(text, budget));
+  } catch (error) {
+    throw selectorError(error);
+  }
+}
+
+/** The same, but each must exclude some series. */
 export function selectorsParameter(
   parse: QueryContext['parse'],
   parameters: Parameters,
   selectorError: SelectorError,
+  use: 'query' | 'kept' = 'query',
 ): (readonly Matcher[])[] {
-  const selectors = parameters.all('match[]').map((text) => {
-    try {
-      return parse.parseSelector(text);
-    } catch (error) {
-      throw selectorError(error);
-    }
-  });
+  const selectors = anySelectorsParameter(parse, parameters, selectorError, use);
   // A selector that matches every series is usually a mistake, and expensive. Prometheus refuses it, too.
   const isEmpty = (matchers: readonly Matcher[]): boolean => matchers.every((matcher) => matcher.matchesEmpty);
   if (selectors.some(isEmpty)) throw selectorError('match[] must contain at least one non-empty matcher');

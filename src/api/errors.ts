@@ -56,6 +56,7 @@ const typeByCode: Readonly<Partial<Record<ErrorCode, ErrorType>>> = {
   QUERY_TIMEOUT: 'timeout',
   QUERY_CANCELLED: 'canceled',
   HTTP_BODY_TOO_LARGE: 'bad_data',
+  INPUT_TOO_LARGE: 'bad_data',
   HTTP_DISCONNECTED: 'canceled',
   HTTP_BODY_STALLED: 'timeout',
   STORAGE_REPLAYING: 'unavailable',

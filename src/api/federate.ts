@@ -27,7 +27,7 @@ import {
   seriesText,
 } from '../wire/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, type QueryContext } from './call.ts';
-import { withoutParameterName } from './discovery.ts';
+import { anySelectorsParameter } from './discovery.ts';
 import { chooseExposition, escapeName, type ExpositionFormat, type NameEscaping } from './exposition-format.ts';
 import { ChunkWriter } from './chunk-writer.ts';
 
@@ -74,13 +74,7 @@ export async function answerFederate(
 
 async function latestSamples(context: QueryContext, call: ApiCall, control: QueryControl): Promise<LatestSample[]> {
   const range = { startMs: call.nowMs - lookbackMs, endMs: call.nowMs };
-  const requests = call.parameters.all('match[]').map((text) => {
-    try {
-      return { ...range, matchers: context.parse.parseSelector(text) };
-    } catch (error) {
-      throw withoutParameterName(error);
-    }
-  });
+  const requests = anySelectorsParameter(context.parse, call.parameters).map((matchers) => ({ ...range, matchers }));
   const samples = new SampleBuffer(256, (additional) => control.addBytes(16 * additional));
   const found: LatestSample[] = [];
   // Several selectors may match the same series.

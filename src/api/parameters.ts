@@ -1,11 +1,14 @@
 // The parameters of an API call, from the query string and from the form in the body of a POST, which has precedence.
 import { mib } from '../base/index.ts';
+import { inputTooLarge } from '../model/index.ts';
 import type { HttpRequest } from '../ports/index.ts';
 import { ApiError, invalidParameter } from './errors.ts';
 import { refuseRestrictions } from './restrictions.ts';
 
 /** Longest form in a body, as in Go. */
 const formBytesMax = 10 * mib;
+/** Twice as many as a request may have selectors. */
+const parametersMax = 100_000;
 /** Go's largest int. Larger values give the same error as in Go. */
 const goIntMax = 2n ** 63n - 1n;
 
@@ -15,11 +18,17 @@ interface ParsedText {
   readonly error: string | undefined;
 }
 
+/** Returns the urlencoded text. Throws INPUT_TOO_LARGE. */
+export function withFewParameters(text: string): string {
+  if (text.split('&', parametersMax + 1).length <= parametersMax) return text;
+  throw inputTooLarge('the number of parameters', parametersMax, 'send fewer');
+}
+
 /** Parses application/x-www-form-urlencoded like Go and therefore like Prometheus: malformed pairs are left out. */
 function parseText(text: string): ParsedText {
   const pairs: (readonly [string, string])[] = [];
   let error: string | undefined;
-  for (const pair of text.split('&')) {
+  for (const pair of withFewParameters(text).split('&')) {
     if (pair === '') continue;
     const [badEscape] = /%(?![0-9a-fA-F]{2}).{0,2}/s.exec(pair) ?? [];
     if (pair.includes(';')) error ??= 'invalid semicolon separator in query';
@@ -109,12 +118,13 @@ const mediaType = (request: HttpRequest): string =>
 /** The urlencoded parameters of a query: the form in the body first, then the query string. */
 export async function readParameterTexts(request: HttpRequest): Promise<string[]> {
   const type = mediaType(request);
-  if (request.method !== 'POST' || (type !== formType && type !== multipartType)) return [request.queryText];
+  const queryText = withFewParameters(request.queryText);
+  if (request.method !== 'POST' || (type !== formType && type !== multipartType)) return [queryText];
   const form = await request.readBody(formBytesMax, (lengthBytes) => new Uint8Array(lengthBytes));
   const text = type === formType ? new TextDecoder().decode(form) : await multipartText(request, form);
   // The middleware has checked the query string.
-  refuseRestrictions(text);
-  return [text, request.queryText];
+  refuseRestrictions(withFewParameters(text));
+  return [text, queryText];
 }
 
 /** Converts a multipart form, which `curl -F` sends, to an urlencoded one. */

@@ -2,7 +2,7 @@
 // its queries to a query worker as parameters, like those of other calls. This file makes answers with samples,
 // streamed-read.ts those with chunks.
 import { errorMessage, mib, TimbalaError } from '../base/index.ts';
-import { decodeHistogram, type HistogramSamples, Matcher, SampleBuffer } from '../model/index.ts';
+import { decodeHistogram, type HistogramSamples, Matcher, SampleBuffer, SelectorBudget } from '../model/index.ts';
 import type { HttpRequest } from '../ports/index.ts';
 import {
   decodeReadRequest,
@@ -19,6 +19,7 @@ import {
 import type { QueryControl, SelectRequest } from '../promql/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, incompleteness, type QueryContext } from './call.ts';
 import { ApiError } from './errors.ts';
+import { withFewParameters } from './parameters.ts';
 import { streamChunks } from './streamed-read.ts';
 
 const bodyBytesMax = mib;
@@ -62,7 +63,7 @@ export async function readRemoteReadTexts(request: HttpRequest): Promise<string[
     parameters.append('start', String(startMs / 1000));
     parameters.append('end', String(endMs / 1000));
   }
-  return [parameters.toString()];
+  return [withFewParameters(parameters.toString())];
 }
 
 const textOf = ({ name, operator, value }: ReadMatcher): string => `${name}${operator}${JSON.stringify(value)}`;
@@ -70,10 +71,11 @@ const textOf = ({ name, operator, value }: ReadMatcher): string => `${name}${ope
 export async function answerRemoteRead(context: QueryContext, call: ApiCall): Promise<RemoteReadAnswer> {
   const control = call.control(undefined);
   const queries = JSON.parse(call.parameters.get('queries')) as readonly ReadQuery[];
+  const budget = new SelectorBudget('query');
   const requests = queries.map(({ startMs, endMs, matchers }) => ({
     startMs,
     endMs,
-    matchers: matchers.map(({ name, operator, value }) => matcherOf(name, operator, value)),
+    matchers: matchers.map((matcher) => matcherOf(matcher, budget)),
   }));
   const answerType: ReadAnswerType = call.parameters.get('answer') === 'chunks' ? 'chunks' : 'samples';
   const isLazy = answerType === 'chunks';
@@ -136,9 +138,9 @@ function messagesOf(histograms: HistogramSamples | undefined): Uint8Array[] {
   return encoded.map((bytes, i) => encodeHistogramMessage(decodeHistogram(bytes), timestampsMs[i] as number));
 }
 
-function matcherOf(name: string, operator: ReadMatcher['operator'], value: string): Matcher {
+function matcherOf({ name, operator, value }: ReadMatcher, budget: SelectorBudget): Matcher {
   try {
-    return new Matcher(name, operator, value);
+    return new Matcher(name, operator, value, budget);
   } catch (error) {
     throw new ApiError('bad_data', errorMessage(error));
   }

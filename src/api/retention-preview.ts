@@ -1,7 +1,14 @@
 // /api/v1/admin/retention/preview: the series whose samples an entry of retention would hide, and from when they are. It changes nothing.
 // Its view has the series of all tenants.
 import { dayMs, yearMs } from '../base/index.ts';
-import { isTenantName, type Matcher, metricNameLabel, tenantMatcher, tenantNameExpected } from '../model/index.ts';
+import {
+  isTenantName,
+  type Matcher,
+  metricNameLabel,
+  SelectorBudget,
+  tenantMatcher,
+  tenantNameExpected,
+} from '../model/index.ts';
 import type { QueryControl } from '../promql/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, type QueryContext, timeParameter } from './call.ts';
 import { invalidParameter } from './errors.ts';
@@ -39,7 +46,10 @@ function matchersOf({ parse }: QueryContext, { parameters }: ApiCall): Matcher[]
   const [match, tenant] = [parameters.get('match'), parameters.get('tenant')];
   if (tenant !== '' && !isTenantName(tenant)) throw invalidParameter('tenant', tenantNameExpected);
   try {
-    return [...(match === '' ? [] : parse.parseSelector(match)), ...(tenant === '' ? [] : [tenantMatcher([tenant])])];
+    return [
+      ...(match === '' ? [] : parse.parseSelector(match, new SelectorBudget('kept'))),
+      ...(tenant === '' ? [] : [tenantMatcher([tenant])]),
+    ];
   } catch (error) {
     throw invalidParameter('match', error);
   }

@@ -4,4 +4,4 @@
 // - model/selector-retention.ts and storage/retention/: which samples an entry of `retention` hides, and when they are removed.
 // - server/limits/: gives each new text of the document to those two, and shows operators what follows from it.
 export type { Limits, RetentionEntry, TenantLimits } from './limits.ts';
-export { limitsAt, limitsContent, limitsSection, parseLimits, selectorShape } from './parse.ts';
+export { limitsAt, limitsSection, parseLimits, readStoredLimits, selectorShape } from './parse.ts';

@@ -1,8 +1,15 @@
 // Reads the document `limits`, or the section `timbala.limits` of a configuration file. One mistake refuses the whole.
 import * as z from 'zod';
-import { dayMs, errorMessage } from '../base/index.ts';
+import { dayMs, errorMessage, hasCode } from '../base/index.ts';
 import { ConfigFile, list, mapOf, printYaml, section } from '../documents/yaml/index.ts';
-import { isTenantName, type PlainSelector, tenantLabel, tenantNameExpected, valueKindLabel } from '../model/index.ts';
+import {
+  isTenantName,
+  type PlainSelector,
+  SelectorBudget,
+  tenantLabel,
+  tenantNameExpected,
+  valueKindLabel,
+} from '../model/index.ts';
 import { parseDuration } from '../promql/numbers/index.ts';
 import { parseSelector } from '../promql/parse/index.ts';
 import type { Limits, TenantLimits } from './limits.ts';
@@ -28,16 +35,19 @@ const count = z
   .regex(/^(?:[1-9]\d{0,14}|none)$/, countExpected)
   .transform((text) => (text === 'none' ? Infinity : Number(text)));
 
-export const selectorShape = parsedBy(
-  `expected a selector in quotes, such as '{env="test"}'`,
-  (text): PlainSelector => {
-    const matchers = parseSelector(text);
+const selectorExpected = `expected a selector in quotes, such as '{env="test"}'`;
+const selectorFor = (use: 'kept' | 'stored'): z.ZodType<PlainSelector> =>
+  parsedBy(selectorExpected, (text): PlainSelector => {
+    const matchers = parseSelector(text, new SelectorBudget(use));
     const reserved = matchers.find(({ name }) => name === tenantLabel || name === valueKindLabel);
     if (reserved) throw new Error(`the label ${reserved.name} is reserved`);
     if (matchers.length === 0) throw new Error('it has no matcher');
     return matchers.map(({ name, operator, value }) => [name, operator, value]);
-  },
-);
+  });
+
+export const selectorShape = selectorFor('kept');
+/** `refuseLarge` checks those of a new text together. */
+const storedSelector = selectorFor('stored');
 
 const keep = parsedBy('expected a time such as 30d or 1y', parseDuration).refine(
   (keepMs) => keepMs >= dayMs,
@@ -51,8 +61,8 @@ export const limitKeys = {
   series: count.optional(),
   series_per_metric: count.optional(),
   metrics: mapOf(z.string().min(1, 'the name of a metric is empty'), count),
-  drop: few(selectorShape),
-  retention: few(section({ match: selectorShape.optional(), keep })),
+  drop: few(storedSelector),
+  retention: few(section({ match: storedSelector.optional(), keep })),
 };
 
 function tenantLimitsOf(given: z.output<z.ZodObject<typeof limitKeys>>): TenantLimits {
@@ -85,18 +95,60 @@ function limitsIn(file: ConfigFile, at: readonly string[]): Limits {
   return parsed;
 }
 
-/** An empty text sets no limit. `place`: what errors call it. Throws LIMITS_INVALID, which names the line. */
-export function parseLimits(yaml: string, place: string): Limits {
-  return limitsIn(new ConfigFile(yaml, place, 'LIMITS_INVALID'), []);
+/** Counts the selectors of all tenants against one budget, before the shape compiles them. */
+function refuseLarge(file: ConfigFile, at: readonly string[]): void {
+  const budget = new SelectorBudget('kept');
+  const keysAt = (names: readonly string[]): string[] => {
+    const value = file.valueAt(names);
+    return typeof value === 'object' ? Object.keys(value ?? {}) : [];
+  };
+  for (const scope of [at, ...keysAt([...at, 'tenants']).map((name) => [...at, 'tenants', name])]) {
+    const drops = keysAt([...scope, 'drop']).map((index) => [...scope, 'drop', index]);
+    const matches = keysAt([...scope, 'retention']).map((index) => [...scope, 'retention', index, 'match']);
+    for (const names of [...drops, ...matches]) {
+      const text = file.valueAt(names);
+      try {
+        if (typeof text === 'string') parseSelector(text, budget);
+      } catch (error) {
+        throw file.mistake(
+          names,
+          errorMessage(error) + (hasCode(error, 'INPUT_TOO_LARGE') ? '' : `; ${selectorExpected}`),
+        );
+      }
+    }
+  }
 }
 
-/** The same text as it is written, for a client that adds to it. Throws LIMITS_INVALID. */
-export function limitsContent(yaml: string, place: string): unknown {
-  return new ConfigFile(yaml, place, 'LIMITS_INVALID').valueAt([]) ?? {};
+interface LimitsDocument {
+  readonly limits: Limits;
+  /** The same text as it is written, for a client that adds to it. */
+  readonly content: unknown;
 }
+
+/** An upload is reviewed, and then comes back as the stored document. A large one takes a second to parse. */
+let last: { readonly yaml: string; readonly read: LimitsDocument } | undefined;
+
+/** An empty text sets no limit. `place`: what errors call it. Throws LIMITS_INVALID, which names the line. */
+export function parseLimits(yaml: string, place: string): Limits {
+  const file = new ConfigFile(yaml, place, 'LIMITS_INVALID');
+  refuseLarge(file, []);
+  last = { yaml, read: documentOf(file) };
+  return last.read.limits;
+}
+
+/** The same for a text that a node has accepted, perhaps one of a release with other limits. */
+export function readStoredLimits(yaml: string, place: string): LimitsDocument {
+  return last?.yaml === yaml ? last.read : documentOf(new ConfigFile(yaml, place, 'LIMITS_INVALID'));
+}
+
+const documentOf = (file: ConfigFile): LimitsDocument => ({
+  limits: limitsIn(file, []),
+  content: file.valueAt([]) ?? {},
+});
 
 /** The document for a section of a configuration file. Empty if it sets nothing. Throws the errors of the file. */
 export function limitsAt(file: ConfigFile, at: readonly string[]): string {
+  refuseLarge(file, at);
   limitsIn(file, at);
   const given = file.valueAt(at) ?? {};
   return Object.keys(given).length === 0 ? '' : printYaml(given);

@@ -1,8 +1,9 @@
 // Label matchers. As in Prometheus, regular expressions are those of RE2 (linear time), fully anchored, and `.` matches
 // newlines: ^(?s:…)$. A missing label counts as an empty value.
-import { RE2JS } from 're2js';
-import { kib, TimbalaError } from '../base/index.ts';
+import { kib } from '../base/index.ts';
 import { type Labels, metricNameLabel } from './labels.ts';
+import { compileCounted, regexSizeOf } from './regex.ts';
+import type { SelectorBudget } from './selector-budget.ts';
 
 export type MatchOperator = '=' | '!=' | '=~' | '!~';
 
@@ -22,20 +23,27 @@ export class Matcher {
   /** A literal prefix of every matching value, or empty. An index can use it to narrow a scan. */
   readonly prefix: string;
   readonly #test: (value: string) => boolean;
+  #regexSize = 0;
   #text: string | undefined;
 
-  /** Throws REGEX_INVALID. */
-  constructor(name: string, operator: MatchOperator, value: string) {
+  /** Throws REGEX_INVALID. A matcher from a request needs its `budget`, and may then throw INPUT_TOO_LARGE. */
+  constructor(name: string, operator: MatchOperator, value: string, budget?: SelectorBudget) {
+    budget?.countMatcher();
     this.name = name;
     this.operator = operator;
     this.value = value;
     const isRegex = operator === '=~' || operator === '!~';
     this.alternatives = isRegex ? finiteAlternatives(value) : undefined;
     this.prefix = isRegex && this.alternatives === undefined ? literalPrefix(value) : '';
-    this.#test = isRegex ? this.#compileRegex() : (other) => other === value;
+    this.#test = isRegex ? this.#compileRegex(budget) : (other) => other === value;
   }
 
-  #compileRegex(): (value: string) => boolean {
+  /** The size of what it has compiled (`regexSizeOf`). Lists of values and plain prefixes have none. */
+  get regexSize(): number {
+    return this.#regexSize;
+  }
+
+  #compileRegex(budget: SelectorBudget | undefined): (value: string) => boolean {
     const { alternatives, prefix, value } = this;
     if (alternatives !== undefined) {
       const set = new Set(alternatives);
@@ -43,12 +51,28 @@ export class Matcher {
     }
     if (value === '.*') return () => true;
     if (value === '.+') return (other) => other !== '';
-    const compiled = compileRegex(value);
     if (/^\.[*+]$/.test(value.slice(prefix.length))) {
       const lengthMin = prefix.length + (value.endsWith('+') ? 1 : 0);
       return (other) => other.length >= lengthMin && other.startsWith(prefix);
     }
+    const list = longListOf(value);
+    if (list) return this.#compileList(list, budget);
+    this.#regexSize = regexSizeOf(value);
+    budget?.countRegex(this.#regexSize);
+    const compiled = compileCounted(value, this.#regexSize);
     return (other) => other.startsWith(prefix) && compiled.testExact(other);
+  }
+
+  #compileList({ before, values, after }: LongList, budget: SelectorBudget | undefined): (value: string) => boolean {
+    const rest = new Matcher(this.name, '=~', after, budget);
+    this.#regexSize = rest.regexSize;
+    const set = new Set(values);
+    const ends = [...new Set(values.map(({ length }) => before.length + length))];
+    return (other) =>
+      other.startsWith(before) &&
+      ends.some(
+        (end) => end <= other.length && set.has(other.slice(before.length, end)) && rest.matches(other.slice(end)),
+      );
   }
 
   /** Whether a label with this value satisfies the matcher. Empty: the label is missing. */
@@ -73,17 +97,6 @@ export class Matcher {
   }
 }
 
-/** Compiles an RE2 expression. It is not anchored; callers use `matches`. Throws REGEX_INVALID with RE2's reason. */
-export function compileRegex(pattern: string): RE2JS {
-  try {
-    return RE2JS.compile(pattern, RE2JS.DOTALL);
-  } catch (cause) {
-    // The library adds its flag to the pattern in the message.
-    const reason = (cause instanceof Error ? cause.message : String(cause)).replace('`(?s)', '`');
-    throw new TimbalaError('REGEX_INVALID', reason, { cause });
-  }
-}
-
 const specialCharacters = /[\\.+*?()|[\]{}^$]/;
 const escapedCharacters = new RegExp(`\\\\(${specialCharacters.source})`, 'g');
 
@@ -92,6 +105,28 @@ function finiteAlternatives(pattern: string): string[] | undefined {
   const branches = inner.split('|');
   if (branches.some((branch) => specialCharacters.test(branch.replace(escapedCharacters, '')))) return undefined;
   return branches.map((branch) => branch.replace(escapedCharacters, '$1'));
+}
+
+interface LongList {
+  readonly before: string;
+  readonly values: readonly string[];
+  /** A regular expression. */
+  readonly after: string;
+}
+
+/** A shorter pattern is cheap to compile as a whole. */
+const longPatternLength = kib;
+
+/** Recognises `text(a|b|c)rest`, which dashboards make of a variable. With 40,000 values, it would compile to 70 MB. */
+function longListOf(pattern: string): LongList | undefined {
+  if (pattern.length <= longPatternLength) return undefined;
+  const [, start = '', list, after = ''] = /^\^?([^()|]*)(\([^()]*\))([^|]*)$/.exec(pattern) ?? [];
+  // The rest must not repeat the list, and must not look at what comes before it.
+  const isSeparate =
+    after.length <= longPatternLength && !/^[*+?{]|\\[AbBQ]|(?<!\[)\^|\\\[\^|\(\?/.test(after.replaceAll('(?:', '('));
+  if (list === undefined || !isSeparate) return undefined;
+  const [[before] = [], values] = [finiteAlternatives(start), finiteAlternatives(list)];
+  return before === undefined || !values ? undefined : { before, values, after };
 }
 
 function literalPrefix(pattern: string): string {
@@ -104,6 +139,9 @@ function literalPrefix(pattern: string): string {
 }
 
 export const matchersOf = (selector: PlainSelector): Matcher[] => selector.map((each) => new Matcher(...each));
+
+export const regexSizeIn = (selectors: readonly (readonly Matcher[])[]): number =>
+  selectors.flat().reduce((sum, { regexSize }) => sum + regexSize, 0);
 
 /** The matcher for a metric name. */
 export function nameMatcher(name: string): Matcher {

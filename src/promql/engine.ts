@@ -2,6 +2,7 @@
 // It waits for the storage once for each stretch of a range (query-evaluator.ts). The evaluation of a stretch is synchronous, and checks
 // `QueryControl` at every series.
 import { assert, hourMs, minuteMs, present, windowMs } from '../base/index.ts';
+import { regexUnitBytes } from '../model/index.ts';
 import { Annotations, type ToldAnnotations } from './annotations.ts';
 import { findPushable } from './fragments/pushable.ts';
 import { buildVector } from './operators/build.ts';
@@ -10,7 +11,7 @@ import { buildRange } from './operators/build-range.ts';
 import { evaluateScalar } from './operators/build-scalar.ts';
 import { type EngineKernels, type Evaluation, newEvaluation } from './operators/evaluation.ts';
 import { removeMarkedNames } from './operators/series-naming.ts';
-import { type Expression, formatPosition } from './parse/index.ts';
+import { type Expression, formatPosition, parseExpression, regexSizeOfQuery } from './parse/index.ts';
 import { Grid, subqueryGrid } from './plan/grid.ts';
 import { isRange, planType, type RangeNode } from './plan/plan-node.ts';
 import { type Plan, planQuery, type TimedQuery } from './plan/planner.ts';
@@ -195,7 +196,9 @@ export class PromqlEngine {
     const evaluation = this.#newEvaluation(query, control);
     // An explanation covers the work of this thread only.
     const options = { ...this.#evaluatorOptions, helpers: query.explainWith ? undefined : others?.rows };
-    return new QueryEvaluator(timed, planQuery(timed), queryable, evaluation, options);
+    const expression = parseExpression(query.text);
+    control.addBytes(regexUnitBytes * regexSizeOfQuery(expression));
+    return new QueryEvaluator(timed, planQuery(timed, expression), queryable, evaluation, options);
   }
 
   #timed({ text, startMs, endMs, stepMs, lookbackDeltaMs = 0 }: RangeQuery): TimedQuery {

@@ -1,12 +1,16 @@
 // What earlier queries of a thread have found out about their selectors. It saves later queries a selection or a request, and never
 // changes an answer.
+import { mib } from '../base/index.ts';
 import type { CensusTask } from './fragments/fragment-request.ts';
 
-const entriesMax = 1000;
+/** Room for about 10,000 usual selectors. */
+const charactersMax = mib;
+const entryCharacters = 32;
 
 /** A map that forgets everything when it is full. */
 export class Hints<Value> {
   readonly #values = new Map<string, Value>();
+  #characters = 0;
 
   get(key: string): Value | undefined {
     return this.#values.get(key);
@@ -14,9 +18,13 @@ export class Hints<Value> {
 
   /** Undefined: forgets the key. */
   set(key: string, value: Value | undefined): void {
-    if (this.#values.size >= entriesMax) this.#values.clear();
-    if (value === undefined) this.#values.delete(key);
-    else this.#values.set(key, value);
+    if (value === undefined || key.length > charactersMax) return void this.#values.delete(key);
+    if (!this.#values.has(key) && (this.#characters += entryCharacters + key.length) > charactersMax) {
+      this.#values.clear();
+      this.#characters = key.length;
+    }
+    // A substring would keep its whole query in memory.
+    this.#values.set(this.#values.has(key) ? key : structuredClone(key), value);
   }
 }
 

@@ -2,7 +2,7 @@
 // same result in linear time, and that is many times faster than the library. Jobs repeat each other's expressions, and share them.
 import { LRUCache } from 'lru-cache';
 import { remembering } from '../base/index.ts';
-import { compileRegex, groupsOfMatch, type MatchedGroups } from '../model/index.ts';
+import { compileRegex, groupsOfMatch, type MatchedGroups, regexSizeOf, selectorLimits } from '../model/index.ts';
 
 export interface StepPattern {
   readonly names: Readonly<Record<string, number>>;
@@ -34,7 +34,12 @@ function compile(source: string): StepPattern {
   };
 }
 
-const recent = new LRUCache<string, StepPattern>({ max: 64, memoMethod: compile });
+const recent = new LRUCache<string, StepPattern>({
+  max: 64,
+  maxSize: selectorLimits.keptRegexSize,
+  sizeCalculation: (_, source) => regexSizeOf(source),
+  memoMethod: compile,
+});
 
-/** Throws REGEX_INVALID. */
+/** Throws REGEX_INVALID and INPUT_TOO_LARGE. */
 export const patternOf = (source: string): StepPattern => recent.memo(source);

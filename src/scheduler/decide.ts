@@ -16,7 +16,16 @@ import type {
   SchedulerState,
   WorkerState,
 } from './state.ts';
-import { adjustWorkers, busyMsMax, clientWorkers, loadOf, makesBusy, restartDelayMs, wantWorkers } from './workers.ts';
+import {
+  adjustWorkers,
+  busyMsMax,
+  clientWorkers,
+  loadOf,
+  makesBusy,
+  restartDelayMs,
+  restartWorker,
+  wantWorkers,
+} from './workers.ts';
 
 /** Other threads free memory without a message, so a retry looks at the ledger this often. */
 const lookGapMs = 20;
@@ -44,7 +53,9 @@ export function decide(before: SchedulerState, event: SchedulerEvent, facts: Sch
   // Jobs that have a slot go before those that get one now. So a rule takes a worker in its first pause.
   const needsLook = ({ stage, dueMs }: ScheduledJob): boolean => stage.name === 'worker' || facts.nowMs >= dueMs;
   for (const { id } of state.jobs.filter(needsLook)) advance(draft, present(jobOf(state, id), 'a job'));
-  for (const queue of queues) fillSlots(draft, queue);
+  // The queries of clients stay in their queue until they can have a worker.
+  const isRestarting = restartWorker(draft);
+  for (const queue of queues) if (!isRestarting || queue !== jobPolicies.query.queue) fillSlots(draft, queue);
   adjustWorkers(draft);
   const startsMs = state.workers.map(({ sinceMs, delayedCount }) =>
     delayedCount > 0 ? sinceMs + busyMsMax : Infinity,

@@ -65,17 +65,23 @@ export function wantWorkers(draft: DecisionDraft, owner: WorkerId, count: number
   for (let i = 0; i < lackingCount; i++) startWorker(draft, 'clients');
 }
 
-/** Starts a worker for each job that a busy worker has delayed, and one after the last has died. Ends those that nobody needs. */
+/** Starts a worker a while after the last has died. Returns whether that is still to come. */
+export function restartWorker(draft: DecisionDraft): boolean {
+  const { state, facts } = draft;
+  const isLacking = !state.isClosed && clientWorkers(state).length === 0;
+  if (facts.nowMs < state.restartMs) return isLacking && state.restartMs < Infinity;
+  state.restartMs = Infinity;
+  if (isLacking) startWorker(draft, 'clients');
+  return false;
+}
+
+/** Starts a worker for each job that a busy worker has delayed. Ends those that nobody needs. */
 export function adjustWorkers(draft: DecisionDraft): void {
   const { state } = draft;
   const { nowMs } = draft.facts;
   for (const worker of clientWorkers(state)) {
     if (nowMs < worker.sinceMs + busyMsMax) continue;
     for (; worker.delayedCount > 0; worker.delayedCount--) startWorker(draft, 'clients');
-  }
-  if (nowMs >= state.restartMs) {
-    state.restartMs = Infinity;
-    if (clientWorkers(state).length === 0) startWorker(draft, 'clients');
   }
   if (nowMs >= state.reviewMs) endUnneeded(draft);
 }

@@ -3,6 +3,12 @@
 import { TimbalaError } from '../base/index.ts';
 import { type Labels, Matcher, type MatchOperator, tenantLabel } from '../model/index.ts';
 
+/** Of encoded selectors, and of their compiled regular expressions. */
+export interface SelectorsSize {
+  readonly bytes: number;
+  readonly regexSize: number;
+}
+
 /** Each inner list is one selector: a series must match all its matchers. */
 export function encodeSelectors(selectors: readonly (readonly Matcher[])[]): Uint8Array<ArrayBuffer> {
   return new TextEncoder().encode(JSON.stringify(selectorsToPlain(selectors)));
@@ -46,29 +52,85 @@ export function isSelected(selectors: readonly (readonly Matcher[])[], labels: L
   return selectors.some((matchers) => matchers.every((matcher) => matcher.matchesLabels(labels)));
 }
 
-/** Finds the values whose selectors match a series. It skips the selectors of other tenants, of which there may be thousands. */
+interface Row<Value> {
+  readonly matchers: readonly Matcher[];
+  readonly value: Value;
+}
+
+/** The rows that need a certain value of one label, or a certain prefix. */
+class LabelRows<Value> {
+  readonly byValue = new Map<string, Row<Value>[]>();
+  readonly byPrefix = new Map<string, Row<Value>[]>();
+  readonly prefixLengths = new Set<number>();
+}
+
+/** What a matcher is filed under: all values that it accepts, or their common prefix. Undefined if it has neither. */
+function keysOf({
+  name,
+  operator,
+  value,
+  alternatives,
+  prefix,
+}: Matcher): { kind: 'byValue' | 'byPrefix'; keys: readonly string[] } | undefined {
+  if (operator === '=~' && prefix !== '') return { kind: 'byPrefix', keys: [prefix] };
+  const keys = operator === '=' ? [value] : operator === '=~' ? alternatives : undefined;
+  // A lookup goes by the labels that a series has, and by its tenant.
+  return keys && (name === tenantLabel || !keys.includes('')) ? { kind: 'byValue', keys } : undefined;
+}
+
+/** Finds the values whose selectors match a series. Each selector is filed under its rarest matcher, so most are never tried. */
 export class SelectorTable<Value> {
-  /** By the value of the tenant's label. Undefined: selectors for several tenants. */
-  readonly #rows = new Map<string | undefined, { matchers: readonly Matcher[]; value: Value }[]>();
+  readonly #byLabel = new Map<string, LabelRows<Value>>();
+  readonly #others: Row<Value>[] = [];
+  #longestCount = 0;
 
   get isEmpty(): boolean {
-    return this.#rows.size === 0;
+    return this.#longestCount === 0;
+  }
+
+  /** The most selectors that are filed under one key. A series that has it is tried against all of them. */
+  get longestCount(): number {
+    return this.#longestCount;
   }
 
   add(matchers: readonly Matcher[], value: Value): void {
-    const tenant = matchers.find(({ name, operator }) => name === tenantLabel && operator === '=')?.value;
-    const rows = this.#rows.get(tenant) ?? [];
-    rows.push({ matchers, value });
-    this.#rows.set(tenant, rows);
+    const row = { matchers, value };
+    const choices = matchers.flatMap((matcher) => {
+      const filed = keysOf(matcher);
+      if (!filed) return [];
+      const lists = this.#byLabel.get(matcher.name)?.[filed.kind];
+      const count = filed.keys.reduce((most, key) => Math.max(most, lists?.get(key)?.length ?? 0), 0);
+      return { ...filed, name: matcher.name, count };
+    });
+    const [best] = choices.sort((a, b) => a.count - b.count || a.keys.length - b.keys.length);
+    this.#longestCount = Math.max(this.#longestCount, best ? best.count + 1 : this.#others.push(row));
+    if (!best) return;
+    const rows = this.#byLabel.get(best.name) ?? new LabelRows();
+    this.#byLabel.set(best.name, rows);
+    for (const key of best.keys) {
+      const list = rows[best.kind].get(key);
+      if (!list) rows[best.kind].set(key, [row]);
+      else if (list.at(-1) !== row) list.push(row);
+      if (best.kind === 'byPrefix') rows.prefixLengths.add(key.length);
+    }
   }
 
   /** A value is listed once for each of its selectors that matches. */
   find(stored: Labels): Value[] {
     const found: Value[] = [];
-    for (const tenant of [undefined, stored.get(tenantLabel) ?? '']) {
-      for (const { matchers, value } of this.#rows.get(tenant) ?? []) {
+    const tryAll = (rows: readonly Row<Value>[] = []): void => {
+      for (const { matchers, value } of rows)
         if (matchers.every((matcher) => matcher.matchesLabels(stored))) found.push(value);
-      }
+    };
+    tryAll(this.#others);
+    if (stored.get(tenantLabel) === '') tryAll(this.#byLabel.get(tenantLabel)?.byValue.get(''));
+    const { pairs } = stored;
+    for (let at = 0; at < pairs.length; at += 2) {
+      const [rows, text] = [this.#byLabel.get(pairs[at] as string), pairs[at + 1] as string];
+      if (!rows) continue;
+      tryAll(rows.byValue.get(text));
+      for (const length of rows.prefixLengths)
+        if (length <= text.length) tryAll(rows.byPrefix.get(text.slice(0, length)));
     }
     return found;
   }

@@ -78,6 +78,11 @@ export class TombstoneIndex {
     return this.#intervals.size === 0 && this.#rules.isEmpty;
   }
 
+  /** About how many selectors `intervals` tries on a series, at worst. */
+  get triesCount(): number {
+    return this.#rules.longestCount;
+  }
+
   /** `labels` is only called if there are rules to match. */
   intervals(fingerprint: Uint8Array, labels: () => Labels): readonly TimeInterval[] {
     if (this.isEmpty) return none;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LimitsInForce } from '../../src/api/status-pages.ts';
-import { limitsContent, parseLimits } from '../../src/limits/index.ts';
+import { parseLimits, readStoredLimits } from '../../src/limits/index.ts';
 import { limitsWithDrop, yamlText } from '../../ui/pages/cardinality/drop-rules.ts';
 
 const inForce = `
@@ -19,7 +19,9 @@ tenants:
 
 function pasted(text: string, tenants: readonly string[], areTenantsOn: boolean): string {
   const metrics = tenants.map((tenant) => ({ tenant, metric: 'debug' }));
-  return yamlText(limitsWithDrop(limitsContent(text, 'limits') as LimitsInForce['limits'], metrics, areTenantsOn));
+  return yamlText(
+    limitsWithDrop(readStoredLimits(text, 'limits').content as LimitsInForce['limits'], metrics, areTenantsOn),
+  );
 }
 
 test('the rule is added to the limits in force, and changes nothing else', () => {

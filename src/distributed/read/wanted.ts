@@ -3,7 +3,7 @@
 // Others are reserved for later versions.
 import { LRUCache } from 'lru-cache';
 import { ByteReader, ByteWriter, kib, TimbalaError } from '../../base/index.ts';
-import { type Matcher, rollupFields, type RollupWindows } from '../../model/index.ts';
+import { type Matcher, regexSizeIn, rollupFields, type RollupWindows } from '../../model/index.ts';
 import type { TimeRange } from '../../promql/index.ts';
 import { type ReadRequest, selectorsFromPlain, selectorsToPlain } from '../../storage/index.ts';
 
@@ -129,8 +129,8 @@ function spareToPlain(spare: NonNullable<WantedSamples['spare']>): unknown[] {
 
 /** By their JSON. Rules send the same selectors again and again, and to compile their expressions costs more than to find no series. */
 const knownMatchers = new LRUCache<string, readonly Matcher[]>({
-  maxSize: 128 * kib,
-  sizeCalculation: (_, json) => json.length,
+  maxSize: 256 * kib,
+  sizeCalculation: (matchers, json) => json.length + regexSizeIn([matchers]),
   memoMethod: (json) => selectorsFromPlain(JSON.parse(json))[0] ?? [],
 });
 

@@ -4,11 +4,14 @@ import {
   Composer,
   type CST,
   type Document,
+  isScalar,
   Lexer,
   type LineCounter,
   Parser,
   type ScalarTag,
+  visit,
   type YAMLError,
+  YAMLParseError,
 } from 'yaml';
 
 /** YAML's own tag for null would also match a value that was left out. */
@@ -86,10 +89,35 @@ function* tokensOf(yaml: string, lines: LineCounter): Generator<CST.Token> {
 
 const isAllowedByGoYaml = ({ message }: YAMLError): boolean => message.startsWith('Comments must be separated');
 
+/** The first key that its map has twice. The package's own check compares each key with all earlier ones. */
+function repeatedKeyIn(document: Document): YAMLError | undefined {
+  let offset = Infinity;
+  visit(document, {
+    Map(_, { items }) {
+      const seen = new Set<unknown>();
+      for (const { key } of items) {
+        if (!isScalar(key)) continue;
+        if (seen.has(key.value)) offset = Math.min(offset, key.range?.[0] ?? 0);
+        seen.add(key.value);
+      }
+    },
+  });
+  return offset < Infinity
+    ? new YAMLParseError([offset, offset + 1], 'DUPLICATE_KEY', 'Map keys must be unique')
+    : undefined;
+}
+
 /** At least one document. `lines` gets the beginnings of the lines. */
 export function parseDialect(yaml: string, lines: LineCounter): Document.Parsed[] {
   const text = yaml.replace(/^\ufeff/, '').replaceAll(/\r\n?/g, '\n');
-  const documents = [...new Composer(readingOptions).compose(tokensOf(text, lines), true, text.length)];
-  for (const document of documents) document.errors = document.errors.filter((error) => !isAllowedByGoYaml(error));
+  const documents = [
+    ...new Composer({ ...readingOptions, uniqueKeys: false }).compose(tokensOf(text, lines), true, text.length),
+  ];
+  for (const document of documents) {
+    const errors = document.errors.filter((error) => !isAllowedByGoYaml(error));
+    const repeated = repeatedKeyIn(document);
+    const later = repeated ? errors.findIndex(({ pos }) => pos[0] > repeated.pos[0]) : -1;
+    document.errors = repeated ? errors.toSpliced(later < 0 ? errors.length : later, 0, repeated) : errors;
+  }
   return documents;
 }

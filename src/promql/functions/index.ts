@@ -1,7 +1,7 @@
 export { extendedFunction, extendRange, functionsOfExtended } from './extended-range.ts';
 export { type FloatFunction, floatFunctions } from './float-functions.ts';
 export { KahanSum } from './kahan.ts';
-export { replacedValue, naturalCompare } from './labels.ts';
+export { replacedValue, checkLabelLength, naturalCompare } from './labels.ts';
 export { interpolate } from './neighbours.ts';
 export {
   bucketFraction,

@@ -1,6 +1,16 @@
 // The functions that change or order label sets: label_replace and sort_by_label.
 import type { RE2JS } from 're2js';
-import { compareUtf8 } from '../../model/index.ts';
+import { kib } from '../../base/index.ts';
+import { compareUtf8, inputTooLarge } from '../../model/index.ts';
+
+/** No stored value is longer. */
+const labelLengthMax = 64 * kib;
+
+/** Call it before the value is made. Throws INPUT_TOO_LARGE. */
+export function checkLabelLength(length: number, caller: string): void {
+  if (length > labelLengthMax)
+    throw inputTooLarge(`the length of a label that ${caller} makes`, labelLengthMax, 'make it shorter');
+}
 
 /**
  * label_replace: if `regex` (compiled from `^(?s:…)$`) matches `value`, returns `replacement`, in which $1, ${1}, $name and ${name} stand
@@ -19,10 +29,15 @@ export function replacedValue(value: string, replacement: string, regex: RE2JS):
 /** As Go's Regexp.Expand: `$name` takes as many letters, digits and underscores as it can; `$$` is a dollar. */
 function expandTemplate(template: string, group: (name: string) => string): string {
   const reference = /\$(?:\$|\{([\p{L}\p{Nd}_]+)\}|([\p{L}\p{Nd}_]+))/gu;
-  return template.replace(reference, (whole: string, braced?: string, bare?: string) => {
+  let addedLength = 0;
+  const expanded = template.replace(reference, (whole: string, braced?: string, bare?: string) => {
     const name = braced ?? bare;
-    return name === undefined ? whole.slice(1) : group(name);
+    const text = name === undefined ? whole.slice(1) : group(name);
+    checkLabelLength((addedLength += text.length), 'label_replace');
+    return text;
   });
+  checkLabelLength(expanded.length, 'label_replace');
+  return expanded;
 }
 
 /** Natural order: groups of digits are compared as numbers, all other text by UTF-8 bytes. Negative if a is first. */

@@ -1,6 +1,6 @@
 // The parser: a Pratt parser (operator precedence by recursion) for the grammar of Prometheus 3.17. It stops at the first error, with
 // Prometheus's text and position.
-import type { Labels, Matcher } from '../../model/index.ts';
+import { type Labels, type Matcher, regexSizeOf, type SelectorBudget } from '../../model/index.ts';
 import { functionSignatures } from './signatures.ts';
 import { formatFixed } from '../numbers/index.ts';
 import type {
@@ -35,7 +35,8 @@ import { aggregators, metricNameKinds, preprocessors, type Token } from './token
 import { checkTypes, typeOf } from './type-check.ts';
 
 /**
- * Parses and type-checks a query. Throws PromqlParseError (PROMQL_PARSE), and TimbalaError PROMQL_TOO_DEEP or PROMQL_TOO_LONG.
+ * Parses and type-checks a query. Throws PromqlParseError (PROMQL_PARSE), and TimbalaError PROMQL_TOO_DEEP, PROMQL_TOO_LONG
+ * or INPUT_TOO_LARGE.
  */
 export function parseExpression(text: string): Expression {
   const tokens = new TokenStream(text);
@@ -48,10 +49,10 @@ export function parseExpression(text: string): Expression {
 
 /**
  * The matchers of one selector without modifiers (`match[]`). The caller must check whether it matches every series. Throws the same
- * errors.
+ * errors. The selectors of one request share a `budget`.
  */
-export function parseSelector(text: string): readonly Matcher[] {
-  const tokens = new TokenStream(text);
+export function parseSelector(text: string, budget?: SelectorBudget): readonly Matcher[] {
+  const tokens = new TokenStream(text, budget);
   const { matchers } = parseVectorSelector(tokens);
   tokens.expect('end-of-input');
   return matchers;
@@ -180,6 +181,11 @@ class Parser {
     const { arguments: values, end } = this.#argumentList();
     if (!functionSignatures.has(name.text)) {
       throw this.#tokens.error(name, `unknown function with name ${quoteText(name.text)}`);
+    }
+    if (name.text === 'label_replace') {
+      let pattern = values[4];
+      while (pattern?.kind === 'parentheses') pattern = pattern.expression;
+      if (pattern?.kind === 'string') this.#tokens.budget.countRegex(regexSizeOf(pattern.value));
     }
     return { kind: 'call', function: name.text, arguments: values, position: { start: name.start, end } };
   }

@@ -1,7 +1,7 @@
 // Prints expressions. `expressionToString` prints one line, in Prometheus's canonical form. `formatExpression` prints long expressions over
 // several lines, for format_query.
 import { TimbalaError } from '../../base/index.ts';
-import { compareUtf8, metricNameLabel } from '../../model/index.ts';
+import { compareUtf8, metricNameLabel, regexSizeIn } from '../../model/index.ts';
 import { formatDuration, formatFixed, formatFloat, formatGeneral } from '../numbers/index.ts';
 import type {
   Aggregation,
@@ -236,3 +236,7 @@ export function childrenOf(expression: Expression): readonly Expression[] {
       return [];
   }
 }
+
+/** Of all its selectors. */
+export const regexSizeOfQuery = (expression: Expression): number =>
+  regexSizeIn(selectorsOf(expression).map(({ matchers }) => matchers));

@@ -24,6 +24,7 @@ export function parseVectorSelector(tokens: TokenStream, taken?: Token): VectorS
     end = parseBraces(tokens, 'label matching', () => matchers.push(parseMatcher(tokens)));
   else if (!nameToken) throw tokens.unexpected();
   if (nameToken) matchers.push(nameMatcher(name));
+  tokens.budget.countSelector(end - start);
   const position = { start, end };
   return { kind: 'vector-selector', name, matchers, offsetMs: 0, at: undefined, position };
 }
@@ -51,7 +52,7 @@ function parseMatcher(tokens: TokenStream): Matcher {
   const operator = matchOperators.get(tokens.peek().kind as '=');
   if (!operator) {
     // A string without an operator is the metric name.
-    if (label.kind === 'string') return nameMatcher(name);
+    if (label.kind === 'string') return new Matcher(metricNameLabel, '=', name, tokens.budget);
     throw tokens.unexpected('label matching, expected label matching operator');
   }
   tokens.take();
@@ -59,7 +60,7 @@ function parseMatcher(tokens: TokenStream): Matcher {
   if (value.kind !== 'string') throw tokens.unexpected('label matching, expected string');
   tokens.take();
   try {
-    return new Matcher(name, operator, unquoteText(value.text));
+    return new Matcher(name, operator, unquoteText(value.text), tokens.budget);
   } catch (error) {
     if (!hasCode(error, 'REGEX_INVALID') || !(error instanceof Error)) throw error;
     throw tokens.error({ start: label.start, end: value.end }, errorText(error));

@@ -1,6 +1,7 @@
 // The state that all parts of the parser share: the tokens with one token of look-ahead, the context that error messages name, and the
 // depth of nesting. A token is read only when it is needed, so that errors come in Prometheus's order.
 import { TimbalaError } from '../../base/index.ts';
+import { SelectorBudget } from '../../model/index.ts';
 import type { Position } from './ast.ts';
 import { Lexer } from './lexer.ts';
 import { PromqlParseError } from './parse-error.ts';
@@ -14,13 +15,14 @@ const queryLengthMax = 1 << 20;
 
 export class TokenStream {
   readonly text: string;
+  readonly budget: SelectorBudget;
   readonly #lexer: Lexer;
   #ahead: Token | undefined;
   #contexts: string[] = [];
   #nesting = 0;
 
   /** Throws PROMQL_TOO_LONG. */
-  constructor(text: string) {
+  constructor(text: string, budget = new SelectorBudget('query')) {
     if (text.length > queryLengthMax) {
       throw new TimbalaError(
         'PROMQL_TOO_LONG',
@@ -28,6 +30,7 @@ export class TokenStream {
       );
     }
     this.text = text;
+    this.budget = budget;
     this.#lexer = new Lexer(text);
   }
 

@@ -142,7 +142,8 @@ class TypeCheck {
     if (isComparison && !returnsBool && types.every((type) => type === 'scalar')) {
       throw this.#error(this.#operatorPosition(expression), 'comparisons between scalars must use BOOL modifier');
     }
-    const repeated = matching?.on ? matching.labels.find((label) => matching.include.includes(label)) : undefined;
+    const included = new Set(matching?.include);
+    const repeated = matching?.on ? matching.labels.find((label) => included.has(label)) : undefined;
     if (repeated !== undefined) {
       const reason = `label ${quoteText(repeated)} must not occur in ON and GROUP clause at once`;
       throw this.#error(this.#operatorPosition(expression), reason);

@@ -2,7 +2,14 @@
 import { LRUCache } from 'lru-cache';
 import { RE2JS } from 're2js';
 import { errorMessage } from '../../base/index.ts';
-import { compareUtf8, groupsOfMatch, replacerOf } from '../../model/index.ts';
+import {
+  compareUtf8,
+  groupsOfMatch,
+  regexSizeOf,
+  replacerOf,
+  SelectorBudget,
+  selectorLimits,
+} from '../../model/index.ts';
 import { histogramLabel } from '../../promql/histograms/index.ts';
 import { durationSeconds, parseDuration, parseGoFloat } from '../../promql/numbers/index.ts';
 import type { RuleSample } from '../contracts.ts';
@@ -99,7 +106,15 @@ function toTime(seconds: number): GoObject {
   return goTime((toInt64(seconds * 1e9) / 1_000_000n) * 1_000_000n, '*time.Time');
 }
 
-const patterns = new LRUCache<string, RE2JS>({ max: 200, memoMethod: (text) => RE2JS.compile(text) });
+const patterns = new LRUCache<string, RE2JS>({
+  max: 200,
+  maxSize: selectorLimits.keptRegexSize,
+  sizeCalculation: (_, text) => regexSizeOf(text),
+  memoMethod: (text) => {
+    new SelectorBudget('kept').countRegex(regexSizeOf(text));
+    return RE2JS.compile(text);
+  },
+});
 
 function compiledForReplacing(text: string): RE2JS {
   try {

@@ -54,11 +54,12 @@ export class FollowedLimits {
   }
 
   async #read(text: string): Promise<void> {
-    const { limitsContent, parseLimits } = await import('../../limits/index.ts');
+    const { readStoredLimits } = await import('../../limits/index.ts');
     if (text !== this.#text) return;
     try {
-      this.#current = text === '' ? undefined : parseLimits(text, limitsName);
-      this.#content = text === '' ? {} : (limitsContent(text, limitsName) as LimitsInForce['limits']);
+      const { limits, content } = readStoredLimits(text, limitsName);
+      this.#current = text === '' ? undefined : limits;
+      this.#content = (text === '' ? {} : content) as LimitsInForce['limits'];
       this.#currentText = text;
     } catch (error) {
       reportIfBug(error);

@@ -7,6 +7,7 @@ import { planMemory } from '../memory-plan.ts';
 import { queryStuckMs, queryTimeoutMs } from '../../scheduler/index.ts';
 import { queriesActiveMax } from '../bounds.ts';
 import { QueryProgress } from './progress.ts';
+import type { QueryCall } from './protocol.ts';
 import { bodyText, newPool, request, settle } from '../../../test/fixtures/server/scripted-pool.ts';
 
 test('an answer of one chunk frees its slot at once', async () => {
@@ -314,24 +315,64 @@ test('a worker that still waits for the compactor gets no calls while another on
   await Promise.all(answers);
 });
 
-test('if a worker runs out of memory, its queries get 422, and it is replaced', async () => {
+const noHeap = Object.assign(new Error('heap'), { code: 'ERR_WORKER_OUT_OF_MEMORY' });
+
+function markComputing(called: { readonly call: QueryCall } | undefined): void {
+  new QueryProgress(called?.call.progress).isComputing = true;
+}
+
+test('if a worker runs out of memory, the query that it computed gets 422, and the others run in the next worker', async () => {
   const { pool, workers, log, clock } = newPool();
-  const answering = pool.answer(request(), 'query');
+  const [innocent, guilty] = [pool.answer(request(), 'query'), pool.answer(request(), 'query')];
   await settle();
-  workers.all[0]?.end(Object.assign(new Error('heap'), { code: 'ERR_WORKER_OUT_OF_MEMORY' }));
-  const answer = await answering;
+  markComputing(workers.all[0]?.calls[1]);
+  workers.all[0]?.end(noHeap);
+  const answer = await guilty;
   assert.equal(answer.status, 422);
   assert.match(await bodyText(answer), /QUERY_TOO_MUCH_MEMORY: a query took all memory of its worker/);
   assert.equal(log.lines[0]?.event, 'query-worker-died');
-  const refused = await pool.answer(request(), 'query');
-  assert.equal(refused.status, 503);
-  await clock.advance(1000);
-  assert.equal(workers.all.length, 2);
-  assert.equal(pool.respawnsCount, 1);
-  const after = pool.answer(request(), 'query');
+  const later = pool.answer(request(), 'query');
   await settle();
-  workers.all[1]?.calls[0]?.answer({});
-  assert.equal((await after).status, 200);
+  await clock.advance(1000);
+  await settle();
+  assert.equal(pool.respawnsCount, 1);
+  assert.equal(workers.all[1]?.calls.length, 2);
+  for (const { answer: reply } of workers.all[1]?.calls ?? []) reply({});
+  assert.deepEqual([(await innocent).status, (await later).status], [200, 200]);
+  assert.equal(pool.scheduler.activeCount, 0);
+});
+
+test('a query under which three workers have died gets 503, and is not blamed', async () => {
+  const { pool, workers, clock } = newPool();
+  const answering = pool.answer(request(), 'query');
+  for (let i = 0; i < 3; i++) {
+    await settle();
+    workers.all[i]?.end(noHeap);
+    await settle();
+    await clock.advance(1000);
+  }
+  assert.match(await bodyText(await answering), /"errorType":"unavailable","error":"QUERY_WORKER_DIED: other queries/);
+});
+
+test('a query ends at its own timeout, in the queue and behind another one in its worker', async () => {
+  const { pool, workers, clock } = newPool();
+  const impatient = (): ReturnType<typeof pool.answer> =>
+    pool.answer({ ...request(), queryText: 'timeout=2s' }, 'query');
+  const behindOther = impatient();
+  const running = Array.from({ length: queriesActiveMax }, () => pool.answer(request(), 'query'));
+  await settle();
+  const queued = impatient();
+  await settle();
+  await clock.advance(2000);
+  for (const answer of [await behindOther, await queued])
+    assert.match(await bodyText(answer), /query timed out in query queue/);
+  const [worker] = workers.all;
+  assert.ok(new QueryProgress(worker?.calls[0]?.call.progress).isCancelled);
+  worker?.calls[0]?.answer({ isLast: false });
+  await settle();
+  assert.deepEqual(worker?.dropped, [worker?.calls[0]?.call.id]);
+  for (const { calls } of workers.all) for (const { answer } of calls) answer({});
+  await Promise.all(running);
   assert.equal(pool.scheduler.activeCount, 0);
 });
 
@@ -348,6 +389,7 @@ test('a query that waits for too long is answered with 503', async () => {
   assert.equal(pool.scheduler.waitingCount, 0);
   for (const worker of workers.all) for (const { answer: reply } of worker.calls) reply({});
   await Promise.all(running);
+  await settle();
   assert.equal(pool.scheduler.activeCount, 0);
 });
 
@@ -364,10 +406,11 @@ test('a worker that is stuck in a query is replaced after the time limit', async
   assert.equal(workers.all.length, 2);
 });
 
-test('if a worker dies for another reason, its queries get 503 and the reason', async () => {
+test('if a worker dies for another reason, its query gets 503 and the reason', async () => {
   const { pool, workers } = newPool();
   const answering = pool.answer(request(), 'query');
   await settle();
+  markComputing(workers.all[0]?.calls[0]);
   workers.all[0]?.end(new Error('a trap'));
   const answer = await answering;
   assert.equal(answer.status, 503);

@@ -12,7 +12,7 @@ import {
 import { errorText, hasCode, reportIfBug, type RpcPeer, TimbalaError, type Transferred } from '../../base/index.ts';
 import { type ClusterReads, type ReaderMethods, ReadService } from '../../distributed/index.ts';
 import { type Labels, defaultTenant, type Tenants, tenantsText } from '../../model/index.ts';
-import type { Clock, HttpAnswer, HttpRequest } from '../../ports/index.ts';
+import { type Clock, type HttpAnswer, type HttpRequest, waitAtMost } from '../../ports/index.ts';
 import {
   type Job,
   type JobRefusal,
@@ -32,7 +32,7 @@ import { quickMsMax, SlowRules } from './slow-rules.ts';
 import { transferSteps } from './steps-message.ts';
 import { deathError, type QueryThread, type QueryThreadOptions, QueryThreads } from './threads.ts';
 import type { TypedQuery, TypedResult } from './typed-query.ts';
-import { QueryWaits } from './waits.ts';
+import { QueryWaits, timeoutOf } from './waits.ts';
 import { WatchedQueries, type WatchedQuery } from './watched-queries.ts';
 
 export interface QueryPoolOptions extends QueryThreadOptions, Pick<QueryListener, 'ruleReports' | 'noteRead'> {
@@ -41,6 +41,18 @@ export interface QueryPoolOptions extends QueryThreadOptions, Pick<QueryListener
   readonly residentBytes: () => number;
   /** Reads from the whole cluster. Undefined on a single node. */
   readonly clusterReads?: ClusterReads | undefined;
+}
+
+/** A query is given up if so many workers have died under it, although it was never the one that they computed. */
+const deathsMax = 3;
+/** A query that is being evaluated notices its deadline itself, unless another one keeps its worker busy. */
+const lateMs = 500;
+
+/** The worker of a job has died. */
+class WorkerLost extends ApiError {
+  constructor({ type, message }: ApiError) {
+    super(type, message);
+  }
 }
 
 /** What the log says of a job that is stuck. */
@@ -68,6 +80,7 @@ export class QueryPool {
   readonly #threads: QueryThreads;
   readonly #slowRules: SlowRules;
   readonly #reads: ReadService | undefined;
+  readonly #late = new WeakSet<WatchedQuery>();
   /** Since the start. It is also the id of the last call. */
   callsCount = 0;
   /** Parts of range queries that another worker has evaluated. */
@@ -135,7 +148,8 @@ export class QueryPool {
         try {
           return await attempt(thread, decision.memoryLimit);
         } catch (error) {
-          if (!hasCode(error, 'MEMORY_REFUSED')) throw thread.death === undefined ? error : deathError(thread.death);
+          if (!hasCode(error, 'MEMORY_REFUSED'))
+            throw thread.death === undefined ? error : new WorkerLost(deathError(thread.death));
           memoryError = error;
         }
       }
@@ -174,10 +188,25 @@ export class QueryPool {
       const parameterTexts = await readTexts(request);
       const waits = new QueryWaits(clock);
       const query = { id, endpoint, request, user, parameterTexts, receivedMs, arrivedMs, progress, waits, cancel };
-      return await this.watched.watch(query, () => this.#answer(query, onSubmit));
+      return await this.watched.watch(query, () => this.#inTime(query, this.#answer(query, onSubmit)));
     } catch (error) {
       return errorAnswer(toApiError(error));
     }
+  }
+
+  /** Cancels the query at its deadline, wherever it waits. */
+  async #inTime(query: WatchedQuery, answer: Promise<HttpAnswer>): Promise<HttpAnswer> {
+    const { clock } = this.#options;
+    const { endpoint, parameterTexts, arrivedMs, progress } = query;
+    const leftMs = arrivedMs + timeoutOf(endpoint, parameterTexts) - clock.monotonicMs();
+    // A query that finds a free worker gets the worker's own error, however short its timeout is.
+    let answered = await waitAtMost(clock, Math.max(leftMs, lateMs), answer);
+    if (progress.startMs !== undefined) answered ??= await waitAtMost(clock, lateMs, answer);
+    if (answered) return answered;
+    const place = progress.startMs === undefined ? 'query queue' : 'expression evaluation';
+    this.#late.add(query);
+    query.cancel();
+    throw new ApiError('timeout', `query timed out in ${place}`);
   }
 
   /** The answer is complete before its first byte is sent, so the job ends then, and a slow client keeps no slot. */
@@ -217,6 +246,8 @@ export class QueryPool {
           progress: progress.memory,
         });
         const { status } = head;
+        // Nobody will read the rest.
+        if (this.#late.has(query) && !head.isLast) thread.peer.notify('drop', { id });
         if (head.errorText !== undefined)
           log.debug('query-failed', { id, traceId, endpoint, status, errorText: head.errorText });
         const headers = { 'content-type': 'application/json', vary: 'accept-encoding', ...head.headers };
@@ -232,12 +263,24 @@ export class QueryPool {
         evaluation?.end();
       }
     };
-    return this.#run(
-      { kind: 'query', tenant: tenantsText(tenants) },
-      { id, traceId, endpoint, parameterTexts },
-      attempt,
-      onSubmit,
-    );
+    for (let deathsCount = 1; ; deathsCount++) {
+      try {
+        return await this.#run(
+          { kind: 'query', tenant: tenantsText(tenants) },
+          { id, traceId, endpoint, parameterTexts },
+          attempt,
+          onSubmit,
+        );
+      } catch (error) {
+        if (!(error instanceof WorkerLost) || progress.isComputing) throw error;
+        if (deathsCount === deathsMax)
+          throw new ApiError(
+            'unavailable',
+            'QUERY_WORKER_DIED: other queries have ended the workers of this one; try again',
+          );
+        progress.reset();
+      }
+    }
   }
 
   /** Requests the next chunk from the worker while the client is still reading the current one. */

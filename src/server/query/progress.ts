@@ -2,6 +2,7 @@
 // reports its progress. Messages would not do, because a worker reads none while it evaluates.
 
 const cancelledIndex = 0;
+const computingIndex = 1;
 const startIndex = 0;
 const samplesIndex = 1;
 
@@ -14,7 +15,7 @@ export class QueryProgress {
 
   constructor(memory = new SharedArrayBuffer(3 * BigInt64Array.BYTES_PER_ELEMENT)) {
     this.memory = memory;
-    this.#flags = new Int32Array(memory, 0, 1);
+    this.#flags = new Int32Array(memory, 0, 2);
     this.#figures = new BigInt64Array(memory, BigInt64Array.BYTES_PER_ELEMENT);
   }
 
@@ -26,13 +27,23 @@ export class QueryProgress {
     return Atomics.load(this.#flags, cancelledIndex) !== 0;
   }
 
+  /** Whether the worker was last seen computing this query, and not another one. If the worker dies, this query is blamed. */
+  get isComputing(): boolean {
+    return Atomics.load(this.#flags, computingIndex) !== 0;
+  }
+
+  set isComputing(isComputing: boolean) {
+    Atomics.store(this.#flags, computingIndex, Number(isComputing));
+  }
+
   /** Marks the begin of the evaluation, in wall clock time: threads have no other clock in common. */
   start(nowMs: number): void {
     Atomics.store(this.#figures, startIndex, BigInt(Math.floor(nowMs)));
   }
 
-  /** The query waits for memory, and will then begin again. */
+  /** The query will begin again. */
   reset(): void {
+    this.isComputing = false;
     for (const index of [startIndex, samplesIndex]) Atomics.store(this.#figures, index, 0n);
   }
 

@@ -125,7 +125,7 @@ export class QueryThreads {
   }
 }
 
-/** The error for the client of a query whose worker has died. If the worker ran out of heap, the query was the cause. */
+/** The error for the client of a query whose worker has died. It blames that query. */
 export function deathError(death: unknown): ApiError {
   if (death instanceof ApiError) return death;
   if (String(codeOf(death)) !== 'ERR_WORKER_OUT_OF_MEMORY')

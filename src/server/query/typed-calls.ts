@@ -17,7 +17,7 @@ import type {
   Selection,
   SeriesView,
 } from '../../promql/index.ts';
-import { type Expression, parseExpression, parseSelector } from '../../promql/parse/index.ts';
+import { type Expression, parseExpression, parseSelector, regexSizeOfQuery } from '../../promql/parse/index.ts';
 import type { ReadSession } from '../../storage/index.ts';
 import type { SharedQueryControl } from './memory.ts';
 import type { TypedCall } from './protocol.ts';
@@ -70,7 +70,11 @@ export const lacksOf = (session: Session): readonly string[] =>
 export class TypedCalls {
   readonly #host: TypedCallsHost;
   /** Parsing, with its regular expressions, is most of the work of a rule that finds no series. */
-  readonly #expressions = new LRUCache<string, Expression>({ ...byText, memoMethod: (text) => parseExpression(text) });
+  readonly #expressions = new LRUCache<string, Expression>({
+    maxSize: 2 * charactersMax,
+    sizeCalculation: (expression, text) => text.length + 16 + regexSizeOfQuery(expression),
+    memoMethod: (text) => parseExpression(text),
+  });
   /** Monotonic. */
   readonly #apartUntilMs = new LRUCache<string, number>(byText);
 

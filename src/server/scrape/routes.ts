@@ -1,10 +1,11 @@
 // The routes for targets. Any node answers for the whole cluster, also one that does not scrape.
 import { type AskMembers, targetHandlers } from '../../api/index.ts';
+import { SelectorBudget } from '../../model/index.ts';
 import { type NodeRoute, route, withTenancy } from '../route.ts';
 
 export function scrapeRoutes(askAboutTargets: AskMembers): NodeRoute[] {
   const handlers = targetHandlers(askAboutTargets, async (text) =>
-    (await import('../../promql/parse/index.ts')).parseSelector(text),
+    (await import('../../promql/parse/index.ts')).parseSelector(text, new SelectorBudget('kept')),
   );
   const get = (path: string, text: string, name: keyof typeof handlers, parameters?: string): NodeRoute =>
     route('read', `GET /api/v1/${path}`, text, handlers[name], parameters ? { parameters } : {});

@@ -38,6 +38,7 @@ export async function startCompactorRole(role: RoleContext): Promise<void> {
     report: () => compactor.report(),
     compact: () => compactor.compactNow(),
     wantRetention: (wanted) => compactor.wantRetention(wanted),
+    pendingDeletesSize: () => compactor.pendingDeletesSize(),
     cleanDeleted: () => compactor.cleanDeleted(),
     allowTenants: () => compactor.allowTenants(),
     limitPresent: (timeMs) => compactor.limitPresent(timeMs),

@@ -3,24 +3,25 @@
 import type { Limits } from '../../limits/index.ts';
 import type { SettingSource, Tenants, WantedRetention } from '../../model/index.ts';
 import type { Channel } from '../../ports/index.ts';
-import type {
-  BucketSettings,
-  CompactorReport,
-  IngesterStatus,
-  MetadataDifference,
-  MetadataPage,
-  RemovedStore,
-  ReplacementTerms,
-  ReplayReport,
-  RequestedDelete,
-  RuleMetricNames,
-  ByMetric,
-  SeriesReport,
-  SeriesShare,
-  SeriesTotals,
-  StoreIdentity,
-  StoreInBucket,
-  UnreadablePart,
+import {
+  type BucketSettings,
+  type ByMetric,
+  type CompactorReport,
+  type IngesterStatus,
+  type MetadataDifference,
+  type MetadataPage,
+  type RemovedStore,
+  type ReplacementTerms,
+  type ReplayReport,
+  type RequestedDelete,
+  type RuleMetricNames,
+  type SelectorsSize,
+  type SeriesReport,
+  type SeriesShare,
+  type SeriesTotals,
+  type StoreIdentity,
+  type StoreInBucket,
+  type UnreadablePart,
 } from '../../storage/index.ts';
 import type { BodyMessage, ResultMessage } from './write-messages.ts';
 
@@ -84,6 +85,7 @@ export type CompactorHandlers = {
   readonly compact: (argument: undefined) => Promise<void>;
   /** Only on a single node. Resolves when the entries of retention by selector are in force. */
   readonly wantRetention: (wanted: WantedRetention) => Promise<void>;
+  readonly pendingDeletesSize: (argument: undefined) => SelectorsSize;
   /** Resolves when no part contains deleted samples any more. */
   readonly cleanDeleted: (argument: undefined) => Promise<void>;
   /** Resolves when MANIFEST says that tenants are on. */

@@ -12,11 +12,13 @@ import type { HttpHandler } from '../../ports/index.ts';
 import { noAnswer, type NodeRoute, route } from '../route.ts';
 import type { NodeServices } from '../services.ts';
 import { DeleteAllowance } from '../tenants/delete-allowance.ts';
+import { DeleteRoom } from './delete-room.ts';
 
 export function storageRoutes(services: NodeServices): NodeRoute[] {
   const { ingester, compactor } = services.storage;
   const { clock } = services.ports;
   const deletes = new DeleteAllowance(clock);
+  const room = new DeleteRoom(() => compactor.call('pendingDeletesSize', undefined));
   const flush = (): Promise<void> => ingester.call('flush', undefined);
   const compact = (): Promise<void> => compactor.call('compact', undefined);
   const allMetadata = metadataHandler((metric, tenants) => ingester.call('metadata', { metric, tenants }));
@@ -24,7 +26,7 @@ export function storageRoutes(services: NodeServices): NodeRoute[] {
     request.permitted ? services.queries.answer(request, 'metadata', request.user) : allMetadata(request);
   const remove = deleteSeriesHandler({
     frontEnd,
-    deleteSeries: (...what) => services.deleteSeries(...what),
+    deleteSeries: (selectors, ...range) => room.admit(selectors, () => services.deleteSeries(selectors, ...range)),
     allowDelete: (tenant) => deletes.take(tenant),
     nowMs: () => clock.nowMs(),
   });

@@ -3,6 +3,7 @@
 // A delete rewrites no part by itself. If it hides nothing in a part, the part's entry in MANIFEST gets the number of the delete, and the
 // delete is no longer pending there. Otherwise readers leave out what it hides, until enough of the part is hidden to rewrite it.
 import { mib, type Steps } from '../../base/index.ts';
+import { regexSizeIn, selectorLimits } from '../../model/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
 import { changedShareMin } from '../compact/plan.ts';
@@ -10,7 +11,8 @@ import type { AppliedDeletes, RequestedDelete } from '../contracts.ts';
 import type { ManifestEdit, ManifestState, PartEntry } from '../manifest/manifest-edit.ts';
 import { isPartDamage, openPart, type Part, PartCaches } from '../part/index.ts';
 import { Deletions } from '../reader/deletions.ts';
-import { isPending, isSettled, settled, rangesOutside } from '../tombstones.ts';
+import type { SelectorsSize } from '../selectors.ts';
+import { isPending, isSettled, rangesOutside, selectorsOf, settled } from '../tombstones.ts';
 import { partPath } from './catalog.ts';
 import type { Expiry } from './expiry.ts';
 import type { PartChecks } from './part-checks.ts';
@@ -35,15 +37,18 @@ interface Hidden {
 }
 
 /**
- * A part with more pending deletes is rewritten, however little they hide. Queries match each series against them, and MANIFEST keeps them.
+ * A part with more pending deletes is rewritten, however little they hide, because MANIFEST keeps them. So is one with more selectors that
+ * queries must try on each series, or with large regular expressions, which each thread keeps.
  */
 export const pendingDeletesMax = 100;
+const pendingRegexSizeMax = selectorLimits.keptRegexSize / 4;
 const cacheBytes = 8 * mib;
 
 export class DeleteWork {
   readonly #options: DeleteWorkOptions;
   /** By part id. A start asks the indexes again. */
   readonly #hidden = new Map<number, Hidden>();
+  readonly #regexSizes = new WeakMap<object, number>();
 
   constructor(options: DeleteWorkOptions) {
     this.#options = options;
@@ -63,6 +68,20 @@ export class DeleteWork {
     const { state, commit } = this.#options;
     const open = [...state.tombstones.values()].filter((each) => each.seq <= throughSeq && !isSettled(each));
     if (open.length > 0) commit({ addTombstones: open.map(settled) });
+  }
+
+  /** What the deletes take that threads must decode: those that are not settled, or may still hide samples of a part. */
+  pendingSize(): SelectorsSize {
+    const { parts, tombstones } = this.#options.state;
+    const size = { bytes: 0, regexSize: 0 };
+    for (const each of tombstones.values()) {
+      if (isSettled(each) && !parts.values().some((part) => isPending(each, part))) continue;
+      const regexSize = this.#regexSizes.get(each) ?? regexSizeIn(selectorsOf(each));
+      this.#regexSizes.set(each, regexSize);
+      size.bytes += each.rule?.selectors.length ?? 0;
+      size.regexSize += regexSize;
+    }
+    return size;
   }
 
   /** The share of a part that deletes hide, as of the last `survey`. It is 1 if the part has too many pending deletes. */
@@ -130,6 +149,10 @@ function* measure(part: Part, entry: PartEntry, deletions: Deletions, known: Hid
   if (!first) return { seq, firstSeq, share };
   const all = { startMs: entry.minTimeMs, endMs: entry.maxTimeMs };
   const deleted = deletions.tombstonesOf(entry);
+  const isCostly =
+    deleted.triesCount > pendingDeletesMax ||
+    regexSizeIn(pending.flatMap((each) => deletions.selectorsOf(each))) > pendingRegexSizeMax;
+  if (isCostly) return { seq, firstSeq: Math.min(firstSeq, first.seq), share: 1 };
   let samplesCount = 0;
   let seriesCount = 0;
   const shareOf = (): number => Math.max(samplesCount / entry.samplesCount, seriesCount / entry.seriesCount);

@@ -62,3 +62,13 @@ export function metadataOfTenant(encoded: Uint8Array, tenant: string): Uint8Arra
   const { entries, isIncomplete } = decodeEntries(encoded);
   return encodeEntries({ entries: entries.filter(({ metric }) => tenantOfKey(metric) === tenant), isIncomplete });
 }
+
+/** Undefined if it has only one entry. */
+export function halvesOfMetadata(encoded: Uint8Array): Uint8Array[] | undefined {
+  const { entries, isIncomplete } = decodeEntries(encoded);
+  const middle = entries.length >> 1;
+  if (middle === 0) return undefined;
+  return [entries.slice(0, middle), entries.slice(middle)].map((half) =>
+    encodeEntries({ entries: half, isIncomplete }),
+  );
+}
