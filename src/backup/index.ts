@@ -15,3 +15,5 @@ export { verifyBackup } from './verify.ts';
 export { Comparison, type DifferingDay } from './compare.ts';
 export { SampleTransfer } from './transfer.ts';
 export { BackupSchedule, type BackupSettings, type ScheduleStatus } from './schedule.ts';
+export { lackingDeletes } from './lacking-deletes.ts';
+export { deleteText } from './open-deletes.ts';

@@ -31,7 +31,7 @@ export function mayConcern({ selectors }: RememberedDelete, tenant: string | und
   return selectors.length === 0 || selectors.some((matchers) => !matchers.some(isForeign));
 }
 
-function deleteText({ selectors, startMs, endMs }: RememberedDelete): string {
+export function deleteText({ selectors, startMs, endMs }: RememberedDelete): string {
   const time = (timeMs: number, otherwise: string): string =>
     Math.abs(timeMs) < 3_000_000 * dayMs ? new Date(timeMs).toISOString() : otherwise;
   const series =

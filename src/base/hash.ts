@@ -4,7 +4,8 @@
 const constants = [0x239b961b, 0xab0e9789, 0x38b34ae5, 0xa1e38b93] as const;
 const rotate = (value: number, count: number): number => (value << count) | (value >>> (32 - count));
 
-function finish(value: number): number {
+/** Spreads each bit over all 32. Different numbers stay different. */
+export function mixBits(value: number): number {
   let mixed = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
   mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
   return mixed ^ (mixed >>> 16);
@@ -39,7 +40,7 @@ export function hashBytes(input: Uint8Array): string {
     for (const [index, value] of words.entries()) words[index] = index === 0 ? sum : (value + sum) | 0;
   };
   spread();
-  for (const [index, value] of words.entries()) words[index] = finish(value);
+  for (const [index, value] of words.entries()) words[index] = mixBits(value);
   spread();
   return words.map((value) => (value >>> 0).toString(16).padStart(8, '0')).join('');
 }

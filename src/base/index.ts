@@ -20,7 +20,7 @@ export {
   textUnder,
   TimbalaError,
 } from './errors.ts';
-export { hashBytes, hashText } from './hash.ts';
+export { hashBytes, hashText, mixBits } from './hash.ts';
 export { addPartition, holdsPartition, partitionsBytes, partitionsCount, windowMs } from './partitions.ts';
 export { beside } from './paths.ts';
 export { type Handlers, RpcPeer, type Served, Transferred } from './rpc.ts';

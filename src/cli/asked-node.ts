@@ -142,6 +142,12 @@ export function answerFailure(node: AskedNode, status: number, body: string, rol
       return { reason, remedy: `correct the name and the password in ${logIn}, and leave out --http-addr` };
     return { reason, remedy: `to log in, give --key-file; or set ${logIn}, and leave out --http-addr${orToken}` };
   }
+  if (status === 413 && !/[A-Z]_TOO_LARGE/.test(reason)) {
+    return {
+      reason: '413 Content Too Large',
+      remedy: 'a proxy limits the size of requests. Raise that limit, which is client_max_body_size in nginx',
+    };
+  }
   if (/^40[03] (?:TENANT|OPERATOR)_/.test(reason)) return { reason, remedy: 'see docs/operating/tenants.md' };
   if (status === 403 && kind === 'token') return { reason, remedy: `put a token with the role ${role} into ${source}` };
   if (status === 403) return { reason, remedy: `log in as a user with the role ${role}: ${logIn}` };

@@ -36,7 +36,7 @@ export async function compare(command: CompareAction, ports: BackupPorts): Promi
       await printSeries(comparison, day, command.namesAll ? Infinity : seriesShownUsual, print);
   }
   const listing = command.namesAll ? '' : 'To list all differing series of a day, add --series, --start and --end. ';
-  const remedy = `${listing}To copy missing samples, run \`timbala sync\``;
+  const remedy = `${listing}To copy missing samples, run \`timbala sync\`. It also names the deletes that one side lacks`;
   throw new TimbalaError('SAMPLES_DIFFER', `A and B differ in ${count(days.length, 'day')}. ${remedy}`);
 }
 

@@ -39,7 +39,7 @@ export const parseExportCommand = parserOf<ExportCommand>({
     ...rangeOptions,
     'http-addr': httpAddressOption,
     ...tenantOption,
-    partial: ['', 'if nodes are down or data is damaged, exports the rest; without this flag, that is an error'],
+    partial: ['', 'exports the rest if nodes are down, data is damaged, or the format cannot hold histograms'],
   },
   parse(options) {
     const [startMs, endMs] = [timeOption(options, 'start'), timeOption(options, 'end')];

@@ -1,10 +1,11 @@
 // Exports samples from a real node, imports them into an empty one, and exports them again.
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { test, type TestContext } from 'node:test';
+import { histogramOf } from '../../test/fixtures/import/downsampling.ts';
 import { freePort } from '../../test/support/ports.ts';
 import { dayMs, errorMessage } from '../base/index.ts';
 import { openInputFile, SystemClock, writeTextFile } from '../node/index.ts';
@@ -17,6 +18,7 @@ import {
   until,
   writeBody,
 } from '../../test/fixtures/server/node.ts';
+import { encodeHistogramMessage, encodeLabelFields, wrapSnappy, WriteRequestBuilder } from '../wire/index.ts';
 import { parseArguments } from './arguments.ts';
 import { runExportCommand } from './export.ts';
 import { runTextImport } from './import-text.ts';
@@ -90,11 +92,11 @@ test('an export can be imported into another node, whose export is the same', as
   for (const name of ['all.om', 'all.jsonl.gz', 'all.csv']) {
     const target = await start(t);
     const [first, second] = [commands.path(name), commands.path(`again-${name}`)];
-    const lostCount = name === 'all.om' ? 30 : 0;
+    const lostCount = name === 'all.jsonl.gz' ? 0 : 30;
     const samples = (8_000 - lostCount).toLocaleString('en');
     const told = await commands.run(source, 'export', `--output=${first}`, beforeOwn);
     assert.match(told, new RegExp(`^Exported: ${samples} samples\\.`));
-    assert.equal(told.includes('Left out: 30 stale markers, which openmetrics cannot hold.'), lostCount > 0, told);
+    assert.equal(told.includes('Left out: 30 stale markers, which '), lostCount > 0, told);
     assert.match(
       await commands.run(target, 'import', first, '--dry-run'),
       new RegExp(`^Read, and sent nothing: ${samples} samples`),
@@ -137,7 +139,7 @@ test('an import warns of what may be wrong, and fails if the node lacks samples 
   writeFileSync(file, 'shown 1');
   const told = await commands.run(node, 'import', file, '--time=2024-01-01');
   assert.match(told, /^Warning: page\.prom, line 1: the last line does not end with a newline/);
-  assert.match(told, /shown 1 at 2024-01-01T00:00:00\.000Z\nA smaller value does not replace a stored one/);
+  assert.match(told, /shown 1 at 2024-01-01T00:00:00\.000Z/);
 
   writeFileSync(file, `shown 2\nshown 3\nshown 4 ${Date.now() + 3_600_000}\n`);
   await assert.rejects(commands.run(node, 'import', file, '--time=now'), {
@@ -228,4 +230,47 @@ test('mistakes in a command, a file or an address are reported at once', async (
   const nobody = { ...node, url: `http://127.0.0.1:${await freePort()}` };
   await assert.rejects(commands.run(nobody, 'import', file), /IMPORT_REFUSED: .*ECONNREFUSED.*--http-addr/);
   await assert.rejects(commands.run(nobody, 'export', '--format=csv'), /EXPORT_REFUSED: .*--http-addr/);
+});
+
+test('an import fails if a stored value wins, and succeeds after the advised delete', async (t) => {
+  const commands = new Commands(t);
+  const node = await start(t);
+  const file = commands.path('sales.csv');
+  const importOf = (...values: number[]): Promise<string> => {
+    writeFileSync(
+      file,
+      `time,value,metric\n${values.map((value, i) => `${startMs + 1000 * i},${value},sales\n`).join('')}`,
+    );
+    return commands.run(node, 'import', file);
+  };
+  await importOf(100, 9000, 30);
+  const refusal = await importOf(100, 90, 300).then(assert.fail, errorMessage);
+  assert.match(
+    refusal,
+    /^IMPORT_INCOMPLETE: SAMPLES_DIFFER: .* 1 sample,.*sales has 9000 at 2024-01-01T00:00:01.000Z, and not 90/,
+  );
+  assert.match(commands.told, /^Imported in part: 2 samples/);
+  const [, from = '', to = ''] = /series from (\S+) to (\S+)/.exec(refusal) ?? [];
+  const body = new URLSearchParams({ 'match[]': 'sales', start: from, end: to });
+  await fetch(`${node.url}/api/v1/admin/tsdb/delete_series`, { method: 'POST', body });
+  assert.match(await importOf(100, 90, 300), /^Imported: 3 samples/);
+});
+
+test('an export that would leave out histograms needs --partial, and leaves no file', async (t) => {
+  const commands = new Commands(t);
+  const node = await start(t);
+  const builder = new WriteRequestBuilder();
+  const [one, none] = [Float64Array.of(startMs), new Float64Array()];
+  builder.addSeries(encodeLabelFields([['__name__', 'a']]), one, one);
+  builder.addSeries(encodeLabelFields([['__name__', 'b']]), none, none, 0, 0, [
+    encodeHistogramMessage(histogramOf([1, 2], false), startMs),
+  ]);
+  assert.equal((await postWrite(node.url, wrapSnappy(builder.take()))).status, 204);
+  for (const output of ['a.om', 'a.jsonl', 'a.csv'].map((name) => commands.path(name))) {
+    const run = (...flags: string[]): Promise<string> =>
+      commands.run(node, 'export', `--output=${output}`, beforeOwn, ...flags);
+    await assert.rejects(run(), /EXPORT_INCOMPLETE: .*--format=tsdb, or add --partial/);
+    assert.ok(!existsSync(output));
+    assert.match(await run('--partial'), /^Exported: 1 sample.\nLeft out: 1 native histogram/);
+  }
 });

@@ -14,7 +14,7 @@ export interface ExportPorts extends ProgressPorts {
   readonly openDirectory: (output: string) => Disk;
 }
 
-/** Throws COMMAND_INVALID, EXPORT_NOTHING, EXPORT_REFUSED, EXPORT_TOO_LARGE, and the errors of writing. */
+/** Throws COMMAND_INVALID, EXPORT_INCOMPLETE, EXPORT_NOTHING, EXPORT_REFUSED, EXPORT_TOO_LARGE, and the errors of writing. */
 export async function runExportCommand(command: ExportCommand, ports: ExportPorts): Promise<void> {
   const { tell } = ports;
   const progress = new Progress(ports);
@@ -25,6 +25,14 @@ export async function runExportCommand(command: ExportCommand, ports: ExportPort
   const source = await NodeSource.open(node, command.selectors, command.range, (state) => progress.show(state));
   if (!source)
     throw new TimbalaError('EXPORT_NOTHING', `no series of ${command.selectors.join(' or ')} has samples in this time`);
+  source.onLeftOut = (what) => {
+    if (command.isPartial || what === 'stale marker') return;
+    const problem =
+      what === 'native histogram'
+        ? `${command.format} cannot hold native histograms. Use --format=tsdb`
+        : 'a series with a new label has begun during the export, and has no column. Set --end to a time in the past';
+    throw new TimbalaError('EXPORT_INCOMPLETE', `${problem}, or add --partial to export the other samples`);
+  };
   const format: ExportFormat = exportFormats[command.format];
   try {
     if ('text' in format) await ports.writeText(format.text(source), command.output);

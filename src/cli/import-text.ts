@@ -1,13 +1,14 @@
 // `timbala import FILE`: sends the samples of a text file to a running node, and shows the progress.
-import { TimbalaError } from '../base/index.ts';
+import { errorMessage, TimbalaError } from '../base/index.ts';
 import { type ImportedText, importText, type TextFinding } from '../import/index.ts';
-import type { InputFile } from '../node/index.ts';
+import { type InputFile, scratchDisk } from '../node/index.ts';
+import type { DiskFile } from '../ports/index.ts';
 import { nodeAt } from './asked-node.ts';
 import type { ImportCommand } from './import-arguments.ts';
+import { ImportWriter } from './import-writer.ts';
 import { count, Progress, type ProgressPorts } from './progress.ts';
 import { tenantNode } from './tenant-node.ts';
-import { Unstored } from './unstored.ts';
-import { demandNode, writeToNode } from './write-to-node.ts';
+import { demandNode } from './write-to-node.ts';
 
 export interface TextImportPorts extends ProgressPorts {
   readonly file: InputFile;
@@ -24,7 +25,7 @@ export async function runTextImport(command: ImportCommand, ports: TextImportPor
   // Finds a wrong address at once, instead of after minutes of attempts.
   if (!command.isDryRun) await demandNode(node);
   const progress = new Progress(ports);
-  const unstored = new Unstored();
+  const writer = new ImportWriter(node, clock);
   const { sizeBytes } = file;
   let readBytes = 0;
   async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -39,7 +40,8 @@ export async function runTextImport(command: ImportCommand, ports: TextImportPor
       chunks: chunks(),
       reading: { ...reading, timeMs },
       labels: command.labels,
-      send: async (body) => unstored.add(command.isDryRun ? [] : await writeToNode(node, body, clock)),
+      send: command.isDryRun ? async () => {} : writer.send,
+      openScratch,
       onProgress: (samplesCount) =>
         progress.show({
           samplesCount,
@@ -47,9 +49,20 @@ export async function runTextImport(command: ImportCommand, ports: TextImportPor
         }),
     });
     progress.end();
-    report(imported, unstored, command, ports);
+    report(imported, writer, command, ports);
   } finally {
     progress.end();
+  }
+}
+
+function openScratch(): DiskFile {
+  try {
+    return scratchDisk().open('samples', 'create');
+  } catch (cause) {
+    const what = `a large import needs a temporary file, with 16 bytes for each sample: ${errorMessage(cause)}`;
+    throw new TimbalaError('IMPORT_REFUSED', `${what}. Set TMPDIR to a directory with room, and import again`, {
+      cause,
+    });
   }
 }
 
@@ -75,21 +88,22 @@ const meanings: Readonly<Record<TextFinding, { readonly isLoss?: true; readonly 
     isLoss: true,
     text: (times) =>
       `a series has two values in one millisecond (${count(times, 'time')} in the file), and only the larger is kept; ` +
-      'if they belong to different series, add the label that tells them apart',
+      'if they belong to different series, add the label that tells them apart. ' +
+      'If an hour repeats because the clocks went back, write the times with their offset',
   },
 };
 
 /** Throws IMPORT_INCOMPLETE unless the node has taken every sample of the file. */
 function report(
   imported: ImportedText,
-  unstored: Unstored,
+  writer: ImportWriter,
   { isDryRun }: ImportCommand,
   { file, print, tell }: TextImportPorts,
 ): void {
   const { format, example, findings } = imported;
-  const storedCount = imported.samplesCount - unstored.samplesCount;
-  const losses = unstored.loss ? [unstored.loss] : [];
-  for (const warning of unstored.warnings) tell(warning);
+  const storedCount = imported.samplesCount - writer.samplesCount;
+  const losses = writer.losses;
+  for (const warning of writer.warnings) tell(warning);
   for (const [finding, { count: times, firstLine }] of findings) {
     const { isLoss, text } = meanings[finding];
     const said = `${file.name}, line ${firstLine}: ${text(times)}`;
@@ -99,8 +113,5 @@ function report(
   const what = isDryRun ? 'Read, and sent nothing' : `Imported${losses.length > 0 ? ' in part' : ''}`;
   print(`${what}: ${count(storedCount, 'sample')} from ${file.name}, read as ${format}.\n`);
   if (example !== '') print(`The first one: ${example}\n`);
-  if (!isDryRun && storedCount > 0) {
-    print('A smaller value does not replace a stored one of the same time. To correct values, delete them first.\n');
-  }
   if (losses.length > 0) throw new TimbalaError('IMPORT_INCOMPLETE', losses.join('\n'));
 }

@@ -19,10 +19,10 @@ import { askApi } from './ask-api.ts';
 import { type AskedNode, nodeAt } from './asked-node.ts';
 import type { ImportCommand } from './import-arguments.ts';
 import { assumptionsText, inFolder, planText } from './import-plan.ts';
+import { ImportWriter } from './import-writer.ts';
 import { count, Progress, type ProgressPorts, type ProgressState } from './progress.ts';
 import { tenantNode } from './tenant-node.ts';
-import { Unstored } from './unstored.ts';
-import { demandNode, writeToNode } from './write-to-node.ts';
+import { demandNode } from './write-to-node.ts';
 
 const walInBucket = 'a WAL is read only from a directory';
 
@@ -83,7 +83,7 @@ class SourceImport {
   readonly #command: ImportCommand;
   readonly #plan: ImportPlan;
   readonly #send: SendWrite;
-  readonly #unstored = new Unstored();
+  readonly #writer: ImportWriter;
   readonly #ports: ImportPorts;
   readonly #kinds: Kinds;
   /** Begins with the sending, so that its speed is that of sending. */
@@ -115,8 +115,8 @@ class SourceImport {
     this.#blocks = plan.blocks.slice(first);
     this.#command = command;
     this.#plan = plan;
-    this.#send = async (body, version) =>
-      this.#unstored.add(command.isDryRun ? [] : await writeToNode(node, body, ports.clock, version));
+    this.#writer = new ImportWriter(node, ports.clock);
+    this.#send = command.isDryRun ? async () => {} : this.#writer.send;
     this.#ports = ports;
     this.#kinds = new Kinds(command.kinds);
     this.#progress = new Progress(ports);
@@ -270,18 +270,17 @@ class SourceImport {
     for (const { meta } of this.#vanished.filter((block) => !this.#isRead(block))) {
       losses.push(`BLOCK_REMOVED: ${meta.directory} was removed during the import. Import again, or from a snapshot`);
     }
-    const { loss } = this.#unstored;
-    return loss ? [...losses, loss] : losses;
+    return [...losses, ...this.#writer.losses];
   }
 
   #report(): void {
     const { samplesCount, blocksCount } = this.#totals;
-    for (const warning of this.#unstored.warnings) this.#ports.tell(warning);
+    for (const warning of this.#writer.warnings) this.#ports.tell(warning);
     const losses = this.#allLosses();
     const imported = losses.length > 0 ? 'Imported in part' : 'Imported';
     const headsCount = this.#plan.heads.length;
     const heads = headsCount === 0 ? '' : ` and ${count(headsCount, 'WAL')}`;
-    const what = `${count(samplesCount - this.#unstored.samplesCount, 'sample')} in ${count(blocksCount, 'block')}${heads}`;
+    const what = `${count(samplesCount - this.#writer.samplesCount, 'sample')} in ${count(blocksCount, 'block')}${heads}`;
     this.#ports.print(`${this.#command.isDryRun ? 'Read, and sent nothing' : imported}: ${what}.\n`);
     if (losses.length === 0) return;
     throw new TimbalaError('IMPORT_INCOMPLETE', ['samples are missing, so keep the source:', ...losses].join('\n  '));

@@ -1,7 +1,7 @@
 // `timbala restore` and `timbala sync`.
-import { spanName, SampleTransfer } from '../backup/index.ts';
+import { deleteText, lackingDeletes, SampleTransfer, spanName } from '../backup/index.ts';
 import { dayMs, errorMessage, TimbalaError } from '../base/index.ts';
-import { type Matcher, valueKindLabel } from '../model/index.ts';
+import { type Matcher, SelectorBudget, valueKindLabel } from '../model/index.ts';
 import { parseSelector } from '../promql/parse/index.ts';
 import { count, Progress } from './progress.ts';
 import type { TransferAction } from './backup-arguments.ts';
@@ -11,7 +11,8 @@ import { restoreDocuments, restoreTokens } from './restore-documents.ts';
 export async function transfer(command: TransferAction, ports: BackupPorts): Promise<void> {
   const { startMs, endMs, deleted, tenant } = command;
   const { print, tell } = ports;
-  const selectors = command.selectors.map(matchersOf);
+  const budget = new SelectorBudget('kept');
+  const selectors = command.selectors.map((text) => matchersOf(text, budget));
   const destination = ports.connect(command.httpAddress);
   const origin = await openOrigin(command.origin, ports);
   const withOwnMetrics = command.action === 'restore';
@@ -43,9 +44,16 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
   const { daysCount, samplesCount, warnings, unreadable } = await prepared
     .run((state) => progress.show({ ...state, what: state.span }))
     .finally(() => progress.end());
+  // A comparison needs all samples of both ends.
+  const isComparable = command.action === 'sync' && warnings.length + unreadable.length === 0;
+  const lacking = isComparable
+    ? await lackingDeletes({ origin, destination, selectors, tenant, startMs, endMs }, ports.openScratch)
+    : [];
+  const hidesCorrections = lacking.some((each) => each.hidesCorrections);
   if (samplesCount > 0) {
+    const what = `${count(samplesCount, 'sample')} of ${count(daysCount, 'day')}`;
     print(
-      `Stored ${count(samplesCount, 'sample')} of ${count(daysCount, 'day')} in ${destination.place}, from ${origin.place}.\n`,
+      `${hidesCorrections ? `Sent ${what} to` : `Stored ${what} in`} ${destination.place}, from ${origin.place}.\n`,
     );
   } else {
     const why = selectors.length > 0 || tenant ? ', or no series matches' : '';
@@ -58,6 +66,14 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
       `${destination.place} has further samples that it can't read, so its query results still have warnings. ${remedy}.\n`,
     );
   }
+  if (lacking.length > 0) {
+    const lines = lacking.map((each) => `  ${deleteText(each)}\n`).join('');
+    const what = `${destination.place} still has samples that were deleted in ${origin.place}:\n${lines}`;
+    const remedy = 'A sync never deletes. Make the same deletes there, and then run it with --deleted=restore';
+    if (hidesCorrections)
+      throw new TimbalaError('SYNC_INCOMPLETE', `${what}They win over smaller corrected values. ${remedy}`);
+    tell(`${what}${remedy}.\n`);
+  }
   for (const warning of warnings) tell(`Samples may be missing: ${warning}.\n`);
   if (warnings.length > 0) {
     throw new TimbalaError(
@@ -68,9 +84,9 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
   }
 }
 
-function matchersOf(text: string): readonly Matcher[] {
+function matchersOf(text: string, budget: SelectorBudget): readonly Matcher[] {
   try {
-    const matchers = parseSelector(text);
+    const matchers = parseSelector(text, budget);
     if (matchers.some(({ name }) => name === valueKindLabel))
       throw new Error(`the label ${valueKindLabel} is reserved`);
     return matchers;

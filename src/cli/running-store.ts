@@ -2,7 +2,15 @@
 import { RunningStore } from '../backup/index.ts';
 import { TimbalaError } from '../base/index.ts';
 import type { Clock, Random } from '../ports/index.ts';
-import { answerFailure, codedErrorIn, nodeAt, notReached, type RequestFailure, tryNode } from './asked-node.ts';
+import {
+  answerFailure,
+  codedErrorIn,
+  failureText,
+  nodeAt,
+  notReached,
+  type RequestFailure,
+  tryNode,
+} from './asked-node.ts';
 
 /** Throws CLUSTER_NOT_REACHED if the address is invalid. */
 export function connectRunning(httpAddress: string, clock: Clock, random: Random): RunningStore {
@@ -24,6 +32,11 @@ export function connectRunning(httpAddress: string, clock: Clock, random: Random
       return new Uint8Array(body.buffer, body.byteOffset, body.length);
     }
     const text = status === 200 ? 'is not a response from a Timbala node' : body.toString();
+    if (status === 413)
+      throw new TimbalaError(
+        'HTTP_BODY_TOO_LARGE',
+        `${node.url}: ${failureText(node, answerFailure(node, status, text, ''))}`,
+      );
     const coded = codedErrorIn(status, text, `${node.url}: `);
     if (coded) throw coded;
     throw failed(answerFailure(node, status, text, isChange ? 'admin' : 'backup'), status >= 500 || status === 429);

@@ -1,7 +1,7 @@
 // Writes CSV with one sample per row: time, value, metric, and a column for each label. Spreadsheets must not evaluate
 // any cell, and the import must restore the original text; see wire/csv-cells.ts.
-import type { SampleBuffer } from '../model/index.ts';
-import { CsvLayout, nanText, numberCell } from '../wire/index.ts';
+import { type SampleBuffer, staleMarkerHigh, staleMarkerLow } from '../model/index.ts';
+import { CsvLayout, numberCell } from '../wire/index.ts';
 import type { ExportSource, TextExportFormat } from './format.ts';
 import { chunkCharacters } from './text.ts';
 
@@ -20,7 +20,11 @@ async function* text(source: ExportSource): AsyncGenerator<string> {
     }
     let chunk = '';
     for (let i = 0; i < samples.count; i++) {
-      chunk += `${time.text(samples.timestampsMs[i] as number)},${valueCell(samples, i)}${end}`;
+      if (isStale(samples, i)) {
+        source.leaveOut(1, 'stale marker');
+        continue;
+      }
+      chunk += `${time.text(samples.timestampsMs[i] as number)},${numberCell(samples.values[i] as number)}${end}`;
       if (chunk.length < chunkCharacters) continue;
       yield chunk;
       chunk = '';
@@ -29,11 +33,9 @@ async function* text(source: ExportSource): AsyncGenerator<string> {
   }
 }
 
-function valueCell({ values, valueHalves }: SampleBuffer, at: number): string {
-  const value = values[at] as number;
-  if (!Number.isNaN(value)) return numberCell(value);
-  return nanText(valueHalves[2 * at + 1] as number, valueHalves[2 * at] as number);
-}
+/** A stale marker is no measurement, and a word in this column would make programs read all of it as text. */
+const isStale = ({ valueHalves }: SampleBuffer, at: number): boolean =>
+  valueHalves[2 * at + 1] === staleMarkerHigh && valueHalves[2 * at] === staleMarkerLow;
 
 /** Formats times as ISO 8601 in UTC. Most of the text is the same as for the previous time. */
 class IsoTimes {

@@ -17,6 +17,8 @@ export interface ExportRange {
   readonly endMs: number;
 }
 
+export type LeftOut = 'stale marker' | 'native histogram' | 'newly labelled sample';
+
 /** The samples that the user wants to export. */
 export interface ExportSource {
   /** All samples are within this range. */
@@ -28,8 +30,8 @@ export interface ExportSource {
    * consecutive. May be called several times with different ranges.
    */
   pieces(range?: ExportRange): AsyncIterable<ExportedPiece>;
-  /** Reports samples that the format could not hold: their number, and a description such as "stale marker". */
-  leaveOut(count: number, what: string): void;
+  /** Reports samples that the format could not hold: their number, and what they are. It may throw to end the export. */
+  leaveOut(count: number, what: LeftOut): void;
 }
 
 /** A format with a single text file. */

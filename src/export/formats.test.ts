@@ -93,11 +93,11 @@ for (const [name, format] of Object.entries(textFormats)) {
         const read = await samplesOf(await textOf(format, source), {
           reading: { format: name as keyof typeof textFormats },
         });
-        const isHeld = name !== 'openmetrics';
+        const isHeld = name !== 'openmetrics' && name !== 'csv';
         const held = given.flatMap(([each, its]) =>
           its.flatMap((sample) => {
             if (isHeld || !isNan(sample)) return [lineOf(each, sample)];
-            // OpenMetrics has only one NaN.
+            // OpenMetrics and CSV have only one NaN.
             return sample.high === stale.high && sample.low === stale.low
               ? []
               : [lineOf(each, { ...sample, ...usualNan })];
@@ -138,7 +138,7 @@ test('each format has the form that its other readers expect', async () => {
   assert.deepEqual(written, [
     'cpu{host="a,b",mode="=1+1"} 1.5 1704067200.500\n# EOF\n',
     '{"metric":{"__name__":"cpu","host":"a,b","mode":"=1+1"},"values":[1.5,null],"timestamps":[1704067200500,1704067201000]}\n',
-    `time,value,metric,host,mode\n2024-01-01T00:00:00.500Z,1.5,cpu,"a,b",'=1+1\n2024-01-01T00:00:01.000Z,stale,cpu,"a,b",'=1+1\n`,
+    `time,value,metric,host,mode\n2024-01-01T00:00:00.500Z,1.5,cpu,"a,b",'=1+1\n`,
   ]);
 });
 

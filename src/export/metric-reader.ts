@@ -12,7 +12,7 @@ import {
   wrapSnappy,
 } from '../wire/index.ts';
 import { chunkEncoding, FloatChunkDecoder } from '../wire/prometheus-chunks/index.ts';
-import { type ExportedPiece, type ExportRange, labelsOf } from './format.ts';
+import { type ExportedPiece, type ExportRange, labelsOf, type LeftOut } from './format.ts';
 
 /** The calls of an export to a running node. */
 export interface ExportNode {
@@ -79,11 +79,11 @@ class Received {
 
 export class MetricReader {
   readonly #node: ExportNode;
-  readonly #leaveOut: (count: number, what: string) => void;
+  readonly #leaveOut: (count: number, what: LeftOut) => void;
   readonly #samples = new SampleBuffer();
   readonly #decoder = new FloatChunkDecoder();
 
-  constructor(node: ExportNode, leaveOut: (count: number, what: string) => void) {
+  constructor(node: ExportNode, leaveOut: (count: number, what: LeftOut) => void) {
     this.#node = node;
     this.#leaveOut = leaveOut;
   }

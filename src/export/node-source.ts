@@ -3,7 +3,14 @@
 import { hourMs, TimbalaError } from '../base/index.ts';
 import { Labels, metricNameLabel } from '../model/index.ts';
 import type { ReadMatcher, StreamedSeries } from '../wire/index.ts';
-import { type ChunkSource, type ExportedPiece, type ExportRange, type ExportSource, labelsOf } from './format.ts';
+import {
+  type ChunkSource,
+  type ExportedPiece,
+  type ExportRange,
+  type ExportSource,
+  labelsOf,
+  type LeftOut,
+} from './format.ts';
 import { type ExportNode, MetricReader, ofEachServer, type Selector, streamSeries } from './metric-reader.ts';
 
 /** More than the range of times that a store can have. */
@@ -22,6 +29,8 @@ export class NodeSource implements ExportSource, ChunkSource {
   readonly range: ExportRange;
   /** Number of samples that the format could not hold, by description. */
   readonly leftOut = new Map<string, number>();
+  /** May throw to end the export. */
+  onLeftOut: ((what: LeftOut) => void) | undefined;
   /** Includes the samples that were left out. */
   samplesCount = 0;
   readonly #node: ExportNode;
@@ -56,7 +65,8 @@ export class NodeSource implements ExportSource, ChunkSource {
     return narrow && new NodeSource(node, parsed, narrow, onProgress);
   }
 
-  leaveOut(count: number, what: string): void {
+  leaveOut(count: number, what: LeftOut): void {
+    this.onLeftOut?.(what);
     this.leftOut.set(what, (this.leftOut.get(what) ?? 0) + count);
   }
 

@@ -17,3 +17,4 @@ export { directorySource, type ImportSource } from './source.ts';
 export { type ImportedText, importText, textFormatNames, type TextReading } from './text/import-text.ts';
 export { decimalSigns } from './text/decimals.ts';
 export { escapeStyles, type TextFinding, timeOf, timeUnits } from '../wire/text/index.ts';
+export { CheckedSender } from './checked-sender.ts';

@@ -42,11 +42,8 @@ export function textCell(text: string): string {
   return /[",;\r\n]|^\s|\s$/.test(guarded) ? `"${guarded.replaceAll('"', '""')}"` : guarded;
 }
 
-/** `value` must not be a NaN. A spreadsheet would treat +Inf and -Inf as formulas. */
-export function numberCell(value: number): string {
-  if (Number.isFinite(value)) return Object.is(value, -0) ? '-0' : String(value);
-  return value > 0 ? 'Inf' : guardFormula('-Inf');
-}
+/** With `Infinity`, `-Infinity` and `NaN`, which pandas, DuckDB, Go and JavaScript all read as numbers. */
+export const numberCell = (value: number): string => (Object.is(value, -0) ? '-0' : String(value));
 
 const nameLabel = '__name__';
 

@@ -35,8 +35,8 @@ test('each sample is a line, with a column for every label; its value is a numbe
   assert.deepEqual(csv.split('\n'), [
     'time,value,metric,constructor,label:value',
     "1970-01-01T00:00:00.000Z,-1.5e-7,a,'=x,",
-    '1970-01-01T00:00:01.001Z,Inf,b,,1',
-    "1970-01-01T00:00:00.002Z,'-Inf,c,,",
+    '1970-01-01T00:00:01.001Z,Infinity,b,,1',
+    '1970-01-01T00:00:00.002Z,-Infinity,c,,',
     '1970-01-01T00:00:00.003Z,"count 2, sum 3",d,,',
     '',
   ]);

@@ -1,6 +1,7 @@
 // Imports the samples of a text file of any supported format into a node. An unreadable line stops the import with an
 // error. A node ignores samples that it has already, so the file can be corrected and imported again.
 import { kib, TimbalaError } from '../../base/index.ts';
+import type { DiskFile } from '../../ports/index.ts';
 import {
   type ExpositionReading,
   type TextLabels,
@@ -12,6 +13,7 @@ import {
 import { type SendWrite, WriteRequests } from '../requests.ts';
 import type { CsvReading } from './csv-header.ts';
 import { readJson } from './json.ts';
+import { SampleLedger } from './sample-ledger.ts';
 import { unpacked } from './unpack.ts';
 
 /** Formats by the ending of the file's name. */
@@ -42,6 +44,8 @@ export interface TextImport {
   /** Labels that each series gets unless it has them. */
   readonly labels: TextLabels;
   readonly send: SendWrite;
+  /** Makes an empty temporary file. Only a text with millions of samples needs one. */
+  readonly openScratch: () => DiskFile;
   /** Called after each part of the file. */
   readonly onProgress?: (samplesCount: number) => void;
 }
@@ -58,11 +62,12 @@ export interface ImportedText {
 export async function importText(file: TextImport): Promise<ImportedText> {
   const { name, reading, onProgress } = file;
   let source: TextSource | undefined;
+  using ledger = new SampleLedger(file.openScratch);
   const requests = new WriteRequests(file.send);
   const samples = new SampleSender({
     labels: file.labels,
     send: (body) => requests.add(body),
-    onConflict: () => source?.note('conflict'),
+    onSample: (series, timeMs, high, low) => ledger.add(series, timeMs, high, low, source?.line ?? 1),
   });
   const end = async (): Promise<void> => {
     await samples.flush();
@@ -81,6 +86,8 @@ export async function importText(file: TextImport): Promise<ImportedText> {
     const format = reading.format ?? formatOf(ending, source.text.slice(0, 64 * kib));
     await readers[format](source, samples, { ...reading, isNamedOpenMetrics: ['om', 'openmetrics'].includes(ending) });
     await end();
+    const conflicts = ledger.conflicts();
+    if (conflicts) source.findings.set('conflict', conflicts);
     const { samplesCount, example } = samples;
     return { format, samplesCount, example, findings: source.findings };
   } catch (error) {

@@ -29,10 +29,10 @@ export class ImportedSeries {
   /** Number of the last request with this series, and the index of the series in it. */
   request = -1;
   place = 0;
-  /** The last sample: its time and the bits of its value. */
+  /** The time of the last sample. */
   lastMs = Number.NaN;
-  lastHigh = 0;
-  lastLow = 0;
+  /** For the listener of `onSample`. */
+  hash: readonly number[] | undefined;
 
   constructor(labelFields: Uint8Array, name: string) {
     this.labelFields = labelFields;
@@ -48,8 +48,8 @@ export interface SendingOptions {
   readonly samplesMax?: number;
   /** Takes the body of a request. Resolves when another one may be sent. */
   readonly send: (body: Uint8Array<ArrayBuffer>) => Promise<void>;
-  /** Called for a sample that has the time of the one before it in its series, but another value. */
-  readonly onConflict?: () => void;
+  /** Gets each sample, with the bits of its value. */
+  readonly onSample?: (series: ImportedSeries, timeMs: number, high: number, low: number) => void;
 }
 
 export class SampleSender {
@@ -132,24 +132,14 @@ export class SampleSender {
   add(series: ImportedSeries, timeMs: number, value: number): void {
     const at = this.#takePlace(series, timeMs);
     this.#values[at] = value;
-    this.#compareWithLast(series, at);
+    this.#options.onSample?.(series, timeMs, this.#halves[2 * at + 1] as number, this.#halves[2 * at] as number);
   }
 
   addBits(series: ImportedSeries, timeMs: number, high: number, low: number): void {
     const at = this.#takePlace(series, timeMs);
     this.#halves[2 * at] = low;
     this.#halves[2 * at + 1] = high;
-    this.#compareWithLast(series, at);
-  }
-
-  #compareWithLast(series: ImportedSeries, at: number): void {
-    const timeMs = this.#timesMs[at] as number;
-    const low = this.#halves[2 * at] as number;
-    const high = this.#halves[2 * at + 1] as number;
-    if (timeMs === series.lastMs && (low !== series.lastLow || high !== series.lastHigh)) this.#options.onConflict?.();
-    series.lastMs = timeMs;
-    series.lastLow = low;
-    series.lastHigh = high;
+    this.#options.onSample?.(series, timeMs, high, low);
   }
 
   /** Replaces what was said about this metric since the last request. */
@@ -178,7 +168,7 @@ export class SampleSender {
     if (at === this.#timesMs.length) this.#grow();
     (this.#counts[series.place] as number)++;
     this.#places[at] = series.place;
-    this.#timesMs[at] = timeMs;
+    this.#timesMs[at] = series.lastMs = timeMs;
     return at;
   }
 

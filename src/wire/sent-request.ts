@@ -1,0 +1,130 @@
+// Takes apart a remote write request that one of our builders has made, so that a command can send it in smaller ones, or compare it with
+// what a node has stored. The results of remote read have the same form as a request of version 1.0.
+import { ByteWriter, utf8Text } from '../base/index.ts';
+import { Labels } from '../model/index.ts';
+import type { WriteVersion } from '../wasm/index.ts';
+import { FieldReader } from './field-reader.ts';
+import { writeBytes } from './field-writer.ts';
+import { requestFields, seriesFields } from './remote-write-fields.ts';
+import { encodeLabelFields } from './write-request-builder.ts';
+
+const fieldsOf = {
+  1: { series: 1, histogram: 4 },
+  2: { series: requestFields.series, histogram: seriesFields.histogram },
+} as const;
+/** Both versions have these numbers. */
+const [labelsField, sampleField] = [seriesFields.references, seriesFields.sample];
+const sampleParts = { value: 1, time: 2 };
+const histogramParts = { count: 1, floatCount: 2, sum: 3, time: 15 };
+/** The field of a value, with the bits of a stale marker. */
+const staleValue = '\x09\x02\0\0\0\0\0\xf0\x7f';
+
+export interface RequestSeries {
+  readonly labels: Labels;
+  /** All fields of its message. Call `again` to read them. */
+  readonly fields: FieldReader;
+}
+
+/** `onOther` gets the fields that are neither series nor symbols, which is metadata. */
+export function* seriesIn(
+  message: Uint8Array,
+  version: WriteVersion,
+  onOther = (field: FieldReader): void => field.skip(),
+): Generator<RequestSeries> {
+  const symbols: string[] = [];
+  for (const request = FieldReader.of(message); request.next();) {
+    if (version === 2 && request.field === requestFields.symbol) symbols.push(utf8Text(request.bytes()));
+    else if (request.field !== fieldsOf[version].series) onOther(request);
+    else {
+      const fields = request.message();
+      yield { labels: labelsIn(fields.again(), version, symbols), fields };
+    }
+  }
+}
+
+/** The labels come before the samples. */
+function labelsIn(series: FieldReader, version: WriteVersion, symbols: readonly string[]): Labels {
+  const [pairs, references]: [string[], number[]] = [[], []];
+  while (series.next() && series.field === labelsField) {
+    if (version === 2) series.varints(references);
+    else for (const label = series.message(); label.next();) pairs.push(label.text());
+  }
+  return new Labels(version === 2 ? references.map((at) => symbols[at] ?? '') : pairs);
+}
+
+/** Leaves out stale markers. The value of a histogram is a text with its count and sum, which storing does not change. */
+export function visitSamples(
+  { fields }: RequestSeries,
+  version: WriteVersion,
+  visit: (timeMs: number, value: number | string) => void,
+): void {
+  for (const series = fields.again(); series.next();) {
+    const isHistogram = series.field === fieldsOf[version].histogram;
+    if (!isHistogram && series.field !== sampleField) {
+      series.skip();
+      continue;
+    }
+    const sample = series.message();
+    const whole = sample.again();
+    let [timeMs, value, count] = [0, 0, 0];
+    while (sample.next()) {
+      if (sample.field === (isHistogram ? histogramParts.time : sampleParts.time)) timeMs = Number(sample.integer());
+      else if (sample.field === (isHistogram ? histogramParts.sum : sampleParts.value)) value = sample.double();
+      else if (isHistogram && sample.field === histogramParts.count) count = sample.unsigned();
+      else if (isHistogram && sample.field === histogramParts.floatCount) count = sample.double();
+      else sample.skip();
+    }
+    if (Number.isNaN(value) && (isHistogram || whole.rawText().startsWith(staleValue))) continue;
+    visit(timeMs, isHistogram ? `a histogram with the count ${count} and the sum ${value}` : value);
+  }
+}
+
+/** A sample, a histogram or an exemplar; or, without labels, the metadata of a metric. */
+interface Item {
+  readonly labels: Labels | undefined;
+  readonly field: number;
+  readonly bytes: Uint8Array;
+}
+
+/** Two requests that together have all that this one has, in its order. Undefined if it has only one item. */
+export function halvesOf(message: Uint8Array, version: WriteVersion): Uint8Array[] | undefined {
+  const items: Item[] = [];
+  const add = (reader: FieldReader, labels?: Labels): void =>
+    void items.push({ labels, field: reader.field, bytes: reader.bytes() });
+  for (const { labels, fields } of seriesIn(message, version, add)) {
+    while (fields.next()) {
+      if (fields.field === labelsField) fields.skip();
+      else add(fields, labels);
+    }
+  }
+  const middle = items.length >> 1;
+  return middle === 0 ? undefined : [items.slice(0, middle), items.slice(middle)].map((half) => encode(half, version));
+}
+
+function encode(items: readonly Item[], version: WriteVersion): Uint8Array {
+  const [symbols, rest, series, references] = [new ByteWriter(), new ByteWriter(), new ByteWriter(), new ByteWriter()];
+  let symbolsCount = 0;
+  const addSymbol = (text: string): number => {
+    writeBytes(symbols, requestFields.symbol, text);
+    return symbolsCount++;
+  };
+  if (version === 2) addSymbol('');
+  for (const [labels, own] of Map.groupBy(items, (item) => item.labels)) {
+    series.clear();
+    references.clear();
+    if (labels && version === 1) series.bytes(encodeLabelFields(labels.entries()));
+    else if (labels) {
+      for (const text of labels.pairs) references.uvarint(addSymbol(text));
+      writeBytes(series, labelsField, references.view());
+    }
+    for (const { field, bytes } of own) writeBytes(labels ? series : rest, field, bytes);
+    if (labels) writeBytes(rest, fieldsOf[version].series, series.view());
+  }
+  symbols.bytes(rest.view());
+  return symbols.view();
+}
+
+/** The series of all results in a response of remote read, which is not compressed. */
+export function* seriesInReadResponse(response: Uint8Array): Generator<RequestSeries> {
+  for (const results = FieldReader.of(response); results.next();) yield* seriesIn(results.bytes(), 1);
+}
