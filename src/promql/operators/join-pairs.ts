@@ -82,7 +82,7 @@ export function pairUp(matching: VectorMatching, sides: Sides, labels: JoinLabel
   const suspects = isSuspect.includes(1) ? groupsOf(signatures, isSuspect) : [];
   const ambiguous = suspects.filter((group) => isAmbiguous(group, matching, labels));
   for (const { left } of ambiguous) for (const index of left) partners[index] = -1;
-  const keepsSignature = !matching.on || matching.labels.every((name) => !labels.dropped.includes(name));
+  const keepsSignature = !matching.on || new Set(matching.labels).isDisjointFrom(new Set(labels.dropped));
   return { partners, ambiguous, areDistinct: ambiguous.length === 0 && keepsSignature && !matching.fill };
 }
 
