@@ -65,6 +65,8 @@ install_for_gate() {
   install_from_debian curl curl
   install_from_debian htpasswd apache2-utils
   install_from_debian openssl openssl
+  install_from_debian /usr/sbin/nginx nginx-light
+  export TIMBALA_TEST_REQUIRE_NGINX=1
 
   # A real systemd checks the unit. In `full`, the package is also installed and upgraded under it.
   install_from_debian /lib/systemd/systemd systemd libnss-systemd

@@ -136,7 +136,7 @@ async function storedIn({ url }: TestNode): Promise<Stored[]> {
 /** Returns what the export says. */
 async function transfer(from: TestNode, to: TestNode, format: string): Promise<string> {
   const exporting = parseArguments(
-    ['export', `--format=${format}`, '--output=x', `--end=${endMs}`, `--http-addr=${from.url}`],
+    ['export', '--partial', `--format=${format}`, '--output=x', `--end=${endMs}`, `--http-addr=${from.url}`],
     {},
   );
   const importing = parseArguments(['import', 'x', `--http-addr=${to.url}`], {});
@@ -173,7 +173,7 @@ async function withNode(use: (node: TestNode) => Promise<void>): Promise<void> {
 const notHeld: Readonly<Record<string, readonly Stored['kind'][]>> = {
   openmetrics: ['native histogram', 'stale marker'],
   jsonl: ['native histogram'],
-  csv: ['native histogram'],
+  csv: ['native histogram', 'stale marker'],
   tsdb: [],
 };
 
@@ -185,9 +185,9 @@ async function checkFormat(
 ): Promise<void> {
   const told = await transfer(source, empty, format);
   const held = stored.filter(({ kind }) => !notHeld[format]?.includes(kind));
-  // OpenMetrics has only one NaN.
+  // OpenMetrics and CSV have only one NaN.
   const lines = held.map(({ line, kind }) =>
-    format === 'openmetrics' && kind === 'NaN' ? `${line.slice(0, -16)}7ff8000000000001` : line,
+    ['openmetrics', 'csv'].includes(format) && kind === 'NaN' ? `${line.slice(0, -16)}7ff8000000000001` : line,
   );
   assert.deepEqual((await storedIn(empty)).map(({ line }) => line).sort(), lines.sort(), format);
   assert.match(told, new RegExp(`^Exported: ${held.length} samples`));
