@@ -27,6 +27,7 @@ function counters(
   name: string,
   server: string,
   changed = (scrapes: Scrape[], _pod: number) => scrapes,
+  replica: Record<string, string> = { __replica__: server },
 ): SymbolizedSeries[] {
   return Array.from({ length: podsCount }, (_, pod) => {
     const firstMs = fromMs + pod + (server === 'b' ? 7 * secondMs : 0);
@@ -35,10 +36,17 @@ function counters(
       value += random.below(100);
       return { timeMs: firstMs + i * intervalMs, kind: 'float', value, startMs: 0 };
     });
-    const labels = { __name__: name, __replica__: server, job: `job${pod % 4}`, pod: `10.0.0.${pod}:80` };
+    const labels = { __name__: name, ...replica, job: `job${pod % 4}`, pod: `10.0.0.${pod}:80` };
     return { ...sentSeries(labels, changed(scrapes, pod)), exemplars: [] };
   });
 }
+
+/** As the Operator labels the recorded series of one of its pods. */
+const ofPod = (pod: string): SymbolizedSeries[] =>
+  counters('recorded_total', pod.endsWith('0') ? 'a' : 'b', undefined, {
+    prometheus: 'ns/main',
+    prometheus_replica: `prometheus-${pod}`,
+  });
 
 /** An outage, a failed scrape, and a pod that only the second server reaches. */
 function withGaps(scrapes: Scrape[], pod: number): Scrape[] {
@@ -93,6 +101,7 @@ before(async () => {
     counters('paired_total', 'b'),
     counters('gaps_total', 'a', withGaps),
     counters('gaps_total', 'b'),
+    ...['main-0', 'main-1', 'main-shard-1-0', 'main-shard-1-1'].map(ofPod),
     ...latencies(),
   ];
   for (const series of all) await Promise.all([single, cluster.at(0)].map(({ url }) => write(url, series)));
@@ -135,6 +144,12 @@ test('sums over pairs send at most three times the bytes of sums over plain seri
   }
 });
 
+test("sums over the Operator's pods and shards are made by the owners", async () => {
+  const all = await bytesFor(asSamples('rate(recorded_total[5m])'));
+  for (const grouping of ['', 'by (prometheus_replica)', 'without (pod)'])
+    assert.ok((await bytesFor(`sum ${grouping} (rate(recorded_total[5m]))`)) < all / 3, grouping);
+});
+
 test('only the series with gaps are read as samples', async (t) => {
   const [some, all] = [await bytesFor('sum(rate(gaps_total[5m]))'), await bytesFor(asSamples('rate(gaps_total[5m])'))];
   t.diagnostic(`with gaps ${some} bytes, all as samples ${all}`);
@@ -161,4 +176,12 @@ test('with a node away, the answers are the same', async () => {
     const all = await bytesFor(asSamples(`rate(${metric}[5m])`));
     assert.ok((await bytesFor(`sum(rate(${metric}[5m]))`)) < all / 3);
   }
+});
+
+test('without all owners of some series, a sum fails unless a partial one is asked for', async () => {
+  await Promise.all([2, 3].map((index) => cluster.at(index).node.close()));
+  const query = `${cluster.at(0).url}/api/v1/query?query=sum(plain_total)&time=${(fromMs + hourMs) / 1000}`;
+  const [refused, partial] = [await fetch(query), await fetch(`${query}&partial_response=true`)];
+  assert.match(`${refused.status} ${await refused.text()}`, /^503 .*READ_INCOMPLETE/);
+  assert.match(`${partial.status} ${await partial.text()}`, /^200 .*"warnings"/);
 });

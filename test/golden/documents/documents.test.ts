@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { DocumentSet, writtenNamesIn } from '../../../src/documents/index.ts';
+import { DocumentSet, factChange, writtenNamesIn } from '../../../src/documents/index.ts';
 import { Labels } from '../../../src/model/index.ts';
 import { stateSamplesOf, storedAlerts, storedIdsOf } from '../../../src/rules/alerts.ts';
 import { partitionOf, slotsOf, withGlobal } from '../../../src/rules/definitions.ts';
@@ -68,4 +68,13 @@ test('the state of alerts is read, also without the series that 0.3.0 lacks, and
   const written = stateSamplesOf(rule, new Map(alerts.map((each) => [each.labels.key(), each])), 570_000, 600_000);
   const textOf = ({ labels, timeMs, value }: RuleSample): string => `${labels.toString()} ${timeMs} ${value}`;
   assert.deepEqual(written.map(textOf), samples.map(textOf));
+});
+
+test('a fact keeps its name and its text', () => {
+  assert.deepEqual(factChange('pushed'), {
+    name: 'facts/pushed',
+    text: 'true\n',
+    isFromFile: false,
+    recordedNames: [],
+  });
 });
