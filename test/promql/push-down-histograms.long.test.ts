@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '../../src/base/index.ts';
-import { playedFragments, shareOf } from '../fixtures/promql/share.ts';
+import { fragmentIn, playedFragments, shareOf } from '../fixtures/promql/share.ts';
 import { evaluateFragment, LimitedQueryControl, type Queryable } from '../../src/promql/index.ts';
 import { MemoryQueryable } from '../../src/promql/memory-queryable.ts';
 import { endMs, loadHistograms, makeHistogramData, startMs } from '../differential/histogram-data.ts';
@@ -73,7 +73,7 @@ test(`random aggregations of histograms answer as over all series (seed ${seed},
         };
         const evaluate = (share: Queryable) =>
           evaluateFragment(encoded, range, shareOf(share, range), new LimitedQueryControl(), { stretchMs: 200_000 });
-        const frames = await Promise.all(shares.map(evaluate));
+        const frames = (await Promise.all(shares.map(evaluate))).map(fragmentIn);
         hasSums ||= frames.some(([version]) => version === 2);
         return { ...range, frames };
       }),
