@@ -1,6 +1,6 @@
 ---
 # Source: timbala/templates/network-policy.yaml
-# Without keys and certificates, anyone who reaches the ports for nodes can change everything.
+# Only members need the ports for nodes. While allowAnonymous has peers, nothing else protects them.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -146,6 +146,11 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            # As variables, because commands that you run in the pod read the key too.
+            - name: TIMBALA_KEY_FILE
+              value: /etc/timbala/timbala.key
+            - name: TIMBALA_ALLOW_ANONYMOUS
+              value: "none"
           ports:
             - name: http
               containerPort: 9080
@@ -209,6 +214,8 @@ spec:
             sources:
               - configMap:
                   name: timbala
+              - secret:
+                  name: "timbala-key"
         # For commands such as `timbala compare`. On the volume of the samples, what they leave behind would stay.
         - name: tmp
           emptyDir: {}

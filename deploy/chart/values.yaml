@@ -21,7 +21,13 @@ volume:
 # A time, a size, or both: 5y,500GB. Without a size, a full volume refuses writes, and no sample is deleted early.
 retention: 5y
 
-# Names of existing Secrets. Each of their keys becomes a file in /etc/timbala, so no two may have the same key.
+# Required: an existing Secret whose entry timbala.key protects the cluster. The chart generates none, because Argo CD would replace it.
+#   kubectl create secret generic timbala-key --from-literal=timbala.key="$(openssl rand -base64 32)"
+keySecret: ''
+# Required without a web configuration file: none, or what clients may do without a token, such as read,write. As --allow-anonymous.
+allowAnonymous: ''
+
+# Names of further Secrets. Each of their keys becomes a file in /etc/timbala, so no two may have the same key.
 secrets: []
 # Each file below is the name of a key in one of these Secrets.
 security:
@@ -30,7 +36,7 @@ security:
   # Whether that file has tls_server_config, and whether it requires client certificates. The probes and the preStop hook need this.
   https: false
   clientCertificates: false
-  # Encrypts gossip, and makes a browser's login valid on all pods.
+  # A key in place of keySecret.
   gossipKeyFile: ''
   # These three turn on TLS between nodes. The certificate must have the names of all pods, such as timbala-0.timbala-nodes.
   certFile: ''
@@ -118,14 +124,12 @@ ingress:
   tlsSecret: ''
   # Whether the proxy authenticates users. If not, the nodes must.
   hasLogIn: false
-  # Whether the proxy has sticky sessions, or only programs use it. If not, browser logins need security.gossipKeyFile.
-  isSticky: false
 
 # A ServiceMonitor with which the Prometheus Operator scrapes the nodes.
 serviceMonitor:
   enabled: false
   labels: {}
-  # Further fields of the endpoint, such as basicAuth and tlsConfig.
+  # Further fields of the endpoint, such as authorization and tlsConfig.
   endpoint: {}
 # Timbala's own alerts, as a PrometheusRule for the Prometheus Operator.
 prometheusRule:

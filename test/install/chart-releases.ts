@@ -9,17 +9,7 @@ import { eventually } from '../scrape/support.ts';
 import { lastReleaseVersion, type ReleaseVersion, unpackRelease } from '../support/last-release.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
 import { ApiServer, withoutApiServer } from './api-server.ts';
-import {
-  chartPage,
-  earlierValues,
-  inStack,
-  keylessIngress,
-  laterValues,
-  scraping,
-  secured,
-  stackName,
-  zones,
-} from './chart-values.ts';
+import { chartPage, earlierValues, inStack, laterValues, scraping, secured, stackName, zones } from './chart-values.ts';
 import { helm, type Manifest, type PodSpec, type VolumeSource, withoutHelm } from './helm.ts';
 
 interface UpgradeOptions {
@@ -167,11 +157,11 @@ suite('releases in an API server', { skip: withoutHelm || withoutApiServer }, ()
 
   test('a release of an earlier version upgrades with its values, also by --reuse-values', async () => {
     for (const { version, values } of earlierVersions.flatMap((each) =>
-      [{}, earlierValues].map((set) => ({ version: each, values: set })),
+      [{}, earlierValues].map((set) => ({ version: each, values: { ...set, retention: '5y,70GB' } })),
     )) {
       const release = await Release.prepare(server);
       const kept = async (): Promise<unknown> => {
-        const changing = new Set(['automountServiceAccountToken', 'lifecycle', 'volumeMounts', 'volumes']);
+        const changing = new Set(['automountServiceAccountToken', 'env', 'lifecycle', 'volumeMounts', 'volumes']);
         return JSON.parse(JSON.stringify(await release.pod(), (key, value) => (changing.has(key) ? undefined : value)));
       };
       release.apply(values, { chart: earlierChart(version) });
@@ -184,11 +174,15 @@ suite('releases in an API server', { skip: withoutHelm || withoutApiServer }, ()
     }
   });
 
-  test('an Ingress with a log-in needs the gossip key, but a release that lacks it upgrades', async () => {
+  test('an open release upgrades only with a key and a choice, and the notes say how clients get tokens', async () => {
     const release = await Release.prepare(server);
-    await release.assertRefuses(keylessIngress, /no browser could log in.*security.gossipKeyFile/);
-    release.apply(keylessIngress, { chart: earlierChart() });
-    assert.match(release.apply(keylessIngress), /WARNING: without security.gossipKeyFile/);
+    release.apply({}, { chart: earlierChart(lastReleaseVersion) });
+    await release.assertRefuses(
+      { keySecret: '', allowAnonymous: '' },
+      /kubectl -n team-\d+ create secret.*peers,admin/s,
+    );
+    const notes = release.apply({ allowAnonymous: 'peers,admin', serviceMonitor: { enabled: true } });
+    assert.match(notes, /exec timbala-0 -- timbala token create grafana.*timbala-monitor.*WARNING: allowAnonymous/s);
   });
 
   test('zones are turned neither on nor off, and removing several members gets a warning', async () => {

@@ -72,11 +72,5 @@ export const laterValues = {
   },
 };
 
-export const keylessIngress = {
-  secrets: ['timbala'],
-  security: { webConfigFile: 'web.yml' },
-  ingress: { host: 'metrics.example' },
-};
-
 export const stackName = 'k-kube-prometheus-stack-prometheus';
 export const inStack = { prometheusOperator: { prometheus: stackName }, serviceAccount: { name: stackName } };

@@ -19,7 +19,6 @@ import {
   demanded,
   earlierValues,
   inStack,
-  keylessIngress,
   laterValues,
   rules,
   secured,
@@ -73,7 +72,7 @@ test('deploy/kubernetes.yaml has the defaults of the chart', { skip: withoutHelm
   assert.deepEqual(
     manifestsOf(read(repositoryRoot, 'deploy', 'kubernetes.yaml')),
     manifestsOf(render({})),
-    'run: helm template timbala deploy/chart > deploy/kubernetes.yaml',
+    'run: helm template timbala deploy/chart --set keySecret=timbala-key,allowAnonymous=none > deploy/kubernetes.yaml',
   );
 });
 
@@ -259,7 +258,7 @@ test('values that would give a broken or an open cluster are refused', { skip: w
     [{ security: { webConfigFile: 'web.yml' } }, /come from Secrets/],
     [{ security: { https: true } }, /security.webConfigFile/],
     [{ security: { clientCertificates: true } }, /Set security.https/],
-    [{ ingress: { host: 'metrics.example' } }, /anyone could read, write and delete/],
+    [{ allowAnonymous: 'read', ingress: { host: 'metrics.example' } }, /ingress: anyone could/],
     [{ ruleFiles: rules.ruleFiles }, /no node would read them/],
     [{ options: { peers: 'a' } }, /options.peers: the chart sets/],
     [{ podLabels: { 'app.kubernetes.io/name': 'a' } }, /selects its pods/],
@@ -270,18 +269,21 @@ test('values that would give a broken or an open cluster are refused', { skip: w
     [{ options: { memory: '256 mb' } }, /options.memory: a node needs at least/],
     [{ volume: { size: '1Gi' } }, /less than 1Gi for samples/],
     [{ image: { pullPolicy: 'Always' } }, /missing property 'repository'/],
-    [{ service: { type: 'LoadBalancer' } }, /service.type: anyone could/],
+    [{ allowAnonymous: 'peers,admin', service: { type: 'LoadBalancer' } }, /service.type: anyone could/],
     [{ serviceAccount: { annotations: { role: 'a' } } }, /Set serviceAccount.create/],
-    [keylessIngress, /Set security.gossipKeyFile/],
+    [{ keySecret: '', allowAnonymous: '' }, /create secret generic timbala-key .*allowAnonymous: set it to none/s],
+    [{ allowAnonymous: 'peers' }, /allowAnonymous: set it to none/],
+    [{ allowAnonymous: 'all' }, /allowAnonymous/],
+    [{ secrets: ['keys'], security: { gossipKeyFile: 'gossip.key' } }, /Set only one of them/],
+    [{ ...inStack, prometheusOperator: { prometheus: 'a', secrets: ['timbala-key'] } }, /own Secret timbala-key/],
   ];
   for (const [values, reason] of refused) assert.match(helm(['template', 'timbala'], values).stderr, reason);
-  const { ingress } = keylessIngress;
-  for (const remedy of [secured, { replicas: 1 }, { ingress: { ...ingress, isSticky: true } }]) {
-    render({ ...keylessIngress, ...remedy });
-  }
+  // The values of a release with a log-in and a gossip key need no change.
+  const security = { ...secured.security, gossipKeyFile: 'gossip.key' };
+  const { env } = podOf({ ...secured, security, keySecret: '', allowAnonymous: '' }).containers[0];
+  assert.partialDeepStrictEqual(env, [{ name: 'TIMBALA_GOSSIP_KEY_FILE', value: '/etc/timbala/gossip.key' }]);
 });
 
-const timbala = ['node', 'scripts/timbala.mjs'];
 const hook = (pod: Pod): Promise<string> => pod.probe(pod.container.lifecycle.preStop);
 /** Longer than its pause of five seconds. */
 const hookWatchedMs = 8000;
@@ -293,12 +295,11 @@ async function makeSecret(
   tlsSettings = '',
 ): Promise<Record<string, Record<string, string>>> {
   const certify = 'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days';
-  await shell.run(command('openssl rand -base64 32 > gossip.key'));
   await shell.run(command(`${certify} 3650`));
   await shell.run(command(`${certify} 365 `), {
     'IP:10.0.0.1': hosts.map((host) => `DNS:${host}.timbala-nodes`).join(),
   });
-  const made = ['gossip.key', 'ca.crt', 'node.crt', 'node.key'].map((name) => [name, read(shell.directory, name)]);
+  const made = ['ca.crt', 'node.crt', 'node.key'].map((name) => [name, read(shell.directory, name)]);
   const tls = `tls_server_config: {cert_file: node.crt, key_file: node.key, ${tlsSettings}}`;
   const web = `${tls}\nbasic_auth_users: {alice: ${hashSync('PASSWORD', 4)}}\n`;
   return { timbala: { ...Object.fromEntries(made), 'web.yml': web } };
@@ -310,23 +311,26 @@ suite('real nodes', { skip: withoutHelm || withoutNamespaces, concurrency: true 
     const pods = new Pods();
     context.after(() => pods.close());
     const [first = assert.fail()] = await pods.apply(manifestsOf(render({ replicas: 1 })));
-    await first.exec('curl', '-fsS', '-d', 'installed 7', 'localhost:9080/api/v1/import/prometheus');
+    await assert.rejects(first.exec('curl', '-fsS', 'localhost:9080/metrics'), /401/);
+    const token = await first.exec('timbala', 'token', 'create', 'all', '--role=read,write');
+    const curl = ['curl', '-fsS', '-u', `:${token.trim()}`];
+    await first.exec(...curl, '-d', 'installed 7', 'localhost:9080/api/v1/import/prometheus');
     const [, , last = assert.fail()] = await pods.apply(manifestsOf(render({})));
     await hook(first);
-    assert.match(await first.exec(...timbala, 'cluster', 'may-stop'), /may stop/);
+    assert.match(await first.exec('timbala', 'cluster', 'may-stop'), /may stop/);
     assert.match(
-      await last.exec(...timbala, 'cluster', 'status'),
+      await last.exec('timbala', 'cluster', 'status'),
       /(?:^timbala-\d\.timbala-nodes:7946 .*active.*\n){3}/m,
     );
     await first.stop();
-    assert.match(await last.exec('curl', '-fsS', 'localhost:9080/api/v1/query?query=installed'), /"7"/);
+    assert.match(await last.exec(...curl, 'localhost:9080/api/v1/query?query=installed'), /"7"/);
 
     pods.deleteNames('fails');
     const waiting = hook(last);
     assert.equal(await Promise.race([waiting, sleep(hookWatchedMs, 'waits')]), 'waits');
     pods.deleteNames('answers');
     await waiting;
-    await assert.rejects(last.exec(...timbala, 'cluster', 'may-stop'), /CLUSTER_NEEDS_NODE/);
+    await assert.rejects(last.exec('timbala', 'cluster', 'may-stop'), /CLUSTER_NEEDS_NODE/);
   });
 
   test('three zones with secrets form a cluster, read new rules, and keep a pod that is needed', async (context) => {
@@ -340,8 +344,8 @@ suite('real nodes', { skip: withoutHelm || withoutNamespaces, concurrency: true 
       pods.apply(manifestsOf(render({ ...secured, ...zones, ...values })), secrets);
     const [first = assert.fail(), second = assert.fail()] = await apply({ config: rules.config });
     const address = 'https://alice:PASSWORD@timbala-west-a-0.timbala-nodes:9080';
-    await first.exec(...timbala, 'cluster', 'may-stop', '--wait=2m');
-    const status = await first.exec('env', `TIMBALA_HTTP_ADDR=${address}`, ...timbala, 'cluster', 'status');
+    await first.exec('timbala', 'cluster', 'may-stop', '--wait=2m');
+    const status = await first.exec('timbala', 'cluster', 'status');
     assert.match(status, /(?:^timbala-(west-.)-0\.timbala-nodes:7946 .*active +alive +\1 .*\n){3}/m);
     assert.doesNotMatch(first.log, /open-to-network|variable/);
 

@@ -8,13 +8,16 @@ import { findProgram, repositoryRoot } from '../support/servers.ts';
 export const chartFolder = join(repositoryRoot, 'deploy', 'chart');
 export const withoutHelm = findProgram('helm') === undefined && 'SKIPPED, NOT PROVED: helm is not on the PATH';
 
+/** The values without which the chart refuses. Earlier charts do not know them. */
+const required = { keySecret: 'timbala-key', allowAnonymous: 'none' };
+
 export function helm(
   words: readonly string[],
   values: object,
   { chart = chartFolder, variables = {} }: { chart?: string | undefined; variables?: object } = {},
 ): SpawnSyncReturns<string> {
   return spawnSync('helm', [...words, chart, '--values=-'], {
-    input: JSON.stringify(values),
+    input: JSON.stringify({ ...(chart === chartFolder && required), ...values }),
     env: { PATH: process.env['PATH'], KUBECONFIG: '/dev/null', ...variables },
     encoding: 'utf8',
   });

@@ -3,6 +3,7 @@
 // namespaces are connected to each other and to nothing else.
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -52,6 +53,10 @@ export class Pod {
     this.#name = name;
     this.#folder = folder;
     this.#holder = holder;
+    // As deploy/Dockerfile puts it on the PATH.
+    fs.mkdirSync(join(folder, 'bin'), { recursive: true });
+    const program = `#!/bin/sh\nexec node '${join(repositoryRoot, 'scripts', 'timbala.mjs')}' "$@"\n`;
+    fs.writeFileSync(join(folder, 'bin', 'timbala'), program, { mode: 0o755 });
   }
 
   get container(): PodSpec['containers'][0] {
@@ -69,7 +74,7 @@ export class Pod {
   #launch(command: readonly string[]): [string, string[], { env: NodeJS.ProcessEnv }] {
     const variables = this.container.env.map(({ name, value = this.#name }) => [name, this.#expand(value)]);
     const env = {
-      PATH: `${dirname(process.execPath)}:${process.env['PATH']}`,
+      PATH: `${join(this.#folder, 'bin')}:${dirname(process.execPath)}:${process.env['PATH']}`,
       // As deploy/Dockerfile sets it.
       TIMBALA_DATA_DIRECTORY: this.#expand('/var/lib/timbala'),
       ...Object.fromEntries(variables),
@@ -136,6 +141,7 @@ export class Pods {
   readonly #folder = temporaryDirectory('pods');
   readonly #holders: ChildProcess[] = [];
   readonly #pods = new Map<string, Pod>();
+  readonly #keySecret = { 'timbala-key': { 'timbala.key': randomBytes(32).toString('base64') } };
 
   /** Resolves when all pods are ready and alive by their probes. */
   async apply(manifests: Manifest[], secrets: Record<string, Files> = {}): Promise<Pod[]> {
@@ -149,7 +155,7 @@ export class Pods {
         wanted.push([this.#pods.get(name) ?? (await this.#add(name, spec.serviceName)), spec.template.spec]);
       }
     }
-    for (const [pod, spec] of wanted) await pod.apply(spec, configMaps, secrets);
+    for (const [pod, spec] of wanted) await pod.apply(spec, configMaps, { ...this.#keySecret, ...secrets });
     for (const [pod] of wanted) {
       await pod.eventually(() => pod.probe(pod.container.readinessProbe));
       await pod.probe(pod.container.livenessProbe);

@@ -25,7 +25,11 @@ test('the licences are those of Node, the program, the providers of AWS, the ker
 const withoutHelm = findProgram('helm') === undefined && 'SKIPPED, NOT PROVED: helm is not on the PATH';
 test('Helm renders the packed chart as it renders its folder', { skip: withoutHelm }, () => {
   const render = (chart: string): string =>
-    run(repositoryRoot, `helm template timbala ${chart}`, shellEnvironment({ KUBECONFIG: '/dev/null' }));
+    run(
+      repositoryRoot,
+      `helm template timbala ${chart} --set keySecret=key,allowAnonymous=none`,
+      shellEnvironment({ KUBECONFIG: '/dev/null' }),
+    );
   assert.equal(render(releaseFile(/-chart\.tgz$/)), render('deploy/chart'));
 });
 

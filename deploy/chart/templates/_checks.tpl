@@ -55,17 +55,28 @@
   {{- if and .clientCertificates (not (and .https .certFile)) }}
     {{- fail "security.clientCertificates: the probes use the node's certificate as their client certificate. Set security.https and security.certFile" }}
   {{- end }}
-  {{- if and $.Values.ingress.host (not (or .webConfigFile $.Values.ingress.hasLogIn)) }}
-    {{- fail "ingress: anyone could read, write and delete. Set security.webConfigFile and security.gossipKeyFile, or ingress.hasLogIn if the proxy authenticates users" }}
+  {{- if and .gossipKeyFile $.Values.keySecret }}
+    {{- fail "keySecret: security.gossipKeyFile names a key already. Set only one of them" }}
   {{- end }}
-  {{- $service := $.Values.service | default dict }}
-  {{- if and (eq ($service.type | toString) "LoadBalancer") (not (or .webConfigFile $service.loadBalancerSourceRanges)) }}
-    {{- fail "service.type: anyone could read, write and delete. Set security.webConfigFile and security.gossipKeyFile, or service.loadBalancerSourceRanges" }}
+  {{- $anonymous := $.Values.allowAnonymous | default "" }}
+  {{- $missing := list }}
+  {{- if not (or .gossipKeyFile $.Values.keySecret) }}
+    {{- $missing = printf "keySecret: the nodes need a key. Set keySecret=timbala-key after this command:\n  kubectl -n %s create secret generic timbala-key --from-literal=timbala.key=\"$(openssl rand -base64 32)\"\nTo upgrade a release that runs without a key, also add peers to allowAnonymous." $.Release.Namespace | append $missing }}
   {{- end }}
+  {{- /* Tools that use `helm template` do not tell an upgrade from an installation, so no default is safe for both. */}}
+  {{- if not (or .webConfigFile (include "timbala.isOpen" $) (contains "none" $anonymous)) }}
+    {{- $missing = append $missing "allowAnonymous: set it to none for a new release, so that every client needs a token. To upgrade a release without a login, set it to peers,admin, which serves its clients as before." }}
+  {{- end }}
+  {{- with $missing }}{{ fail (join "\n" .) }}{{ end }}
 {{- end }}
-{{- /* A running cluster can't get the key without an outage, so an upgrade only warns. */}}
-{{- if and .Release.IsInstall .Values.ingress.host (not .Values.ingress.hasLogIn) (include "timbala.lacksSessionKey" .) }}
-  {{- fail "ingress: no browser could log in, because without a common key each pod accepts only its own logins. Set security.gossipKeyFile, or ingress.isSticky if the proxy has sticky sessions or only programs use it" }}
+{{- if include "timbala.isOpen" . }}
+  {{- if and .Values.ingress.host (not .Values.ingress.hasLogIn) }}
+    {{- fail "ingress: anyone could use the roles of allowAnonymous. Set that to none, or set ingress.hasLogIn if the proxy authenticates users" }}
+  {{- end }}
+  {{- $service := .Values.service | default dict }}
+  {{- if and (eq ($service.type | toString) "LoadBalancer") (not $service.loadBalancerSourceRanges) }}
+    {{- fail "service.type: anyone could use the roles of allowAnonymous. Set that to none, or set service.loadBalancerSourceRanges" }}
+  {{- end }}
 {{- end }}
 {{- with .Values.serviceAccount }}
   {{- if and .annotations (not .create) }}
@@ -84,7 +95,7 @@
   {{- fail "ruleFiles: no node would read them. Add `rule_files: [/etc/timbala-rules/*]` to config" }}
 {{- end }}
 {{- range $option, $_ := .Values.options }}
-  {{- if regexMatch "^(peers|scrape|zone|retention|data-directory|http-bind-addr|(web-)?config-file|gossip-.*|peer-tls-.*)$" $option }}
+  {{- if regexMatch "^(peers|scrape|zone|retention|data-directory|http-bind-addr|key-file|allow-anonymous|(web-)?config-file|gossip-.*|peer-tls-.*)$" $option }}
     {{- fail (printf "options.%s: the chart sets this flag from its other values. Remove it" $option) }}
   {{- end }}
 {{- end }}

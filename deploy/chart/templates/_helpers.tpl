@@ -61,11 +61,9 @@ app.kubernetes.io/name: {{ include "timbala.name" . }}
 {{- if and $needsRole (ne (toString (.Values.scrape).clusterRole) "false") }}true{{ end }}
 {{- end }}
 
-{{/* Not empty if a browser's log-in is valid at only one of several pods: nodes seal their cookies with the gossip key. */}}
-{{- define "timbala.lacksSessionKey" -}}
-{{- with .Values.security }}
-  {{- if and .webConfigFile (not .gossipKeyFile) (gt (int $.Values.replicas) 1) (not $.Values.ingress.isSticky) }}true{{ end }}
-{{- end }}
+{{/* Not empty if a client may do something without a credential. */}}
+{{- define "timbala.isOpen" -}}
+{{- if regexMatch "read|write|backup|rules|admin" (.Values.allowAnonymous | default "") }}true{{ end }}
 {{- end }}
 
 {{- define "timbala.ingressUrl" -}}
@@ -90,7 +88,7 @@ http{{ if .Values.ingress.tlsSecret }}s{{ end }}://{{ .Values.ingress.host }}
 - --scrape=on
 {{- end }}
 {{- with .Values.security }}
-{{- $files := dict "web-config-file" .webConfigFile "gossip-key-file" .gossipKeyFile }}
+{{- $files := dict "web-config-file" .webConfigFile }}
 {{- range $option, $file := dict "peer-tls-cert" .certFile "peer-tls-key" .keyFile "peer-tls-ca" .caFile | merge $files }}
 {{- if $file }}
 - --{{ $option }}=/etc/timbala/{{ $file }}

@@ -61,7 +61,7 @@ operator-{{ contains "/" . | ternary (print (dir .) "-" (sha256sum . | trunc 8))
     {{- fail "serviceAccount.automountToken: the jobs of the Operator need the token to discover and scrape targets. Remove this value" }}
   {{- end }}
   {{- range $given.secrets }}
-    {{- if has . $.Values.secrets }}
+    {{- if or (has . $.Values.secrets) (eq . ($.Values.keySecret | toString)) }}
       {{- fail (printf "prometheusOperator.secrets: anyone who can create a monitor could read the nodes' own Secret %s. Put what monitors need into another Secret" .) }}
     {{- end }}
   {{- end }}

@@ -26,9 +26,8 @@ Install this chart in the namespace of the Prometheus object. `kubectl get prome
 {{- end }}
 {{- end }}
 
-{{- if include "timbala.lacksSessionKey" . }}
+{{- if or (include "timbala.isOpen" .) (contains "peers" (.Values.allowAnonymous | default "")) }}
 
-WARNING: without security.gossipKeyFile, each pod accepts only its own logins, so the web interface fails through the Service or an Ingress.
-Programs are not affected. To add the key to a running cluster, all pods must restart together: see docs/operating/kubernetes.md.
+WARNING: allowAnonymous is {{ .Values.allowAnonymous }}, so anyone who reaches the pods needs no credential for that. The Status page says when you can set it to none.
 {{- end }}
 {{- end }}

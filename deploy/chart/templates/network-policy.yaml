@@ -1,4 +1,4 @@
-# Without keys and certificates, anyone who reaches the ports for nodes can change everything.
+# Only members need the ports for nodes. While allowAnonymous has peers, nothing else protects them.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -63,6 +63,18 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            # As variables, because commands that you run in the pod read the key too.
+            {{- with $security.gossipKeyFile }}
+            - name: TIMBALA_GOSSIP_KEY_FILE
+              value: /etc/timbala/{{ . }}
+            {{- else }}
+            - name: TIMBALA_KEY_FILE
+              value: /etc/timbala/timbala.key
+            {{- end }}
+            {{- with $values.allowAnonymous }}
+            - name: TIMBALA_ALLOW_ANONYMOUS
+              value: {{ quote . }}
+            {{- end }}
             {{- if $security.https }}
             # For commands that you run in the pod.
             - name: TIMBALA_HTTP_ADDR
@@ -147,7 +159,7 @@ spec:
             sources:
               - configMap:
                   name: {{ $name }}
-              {{- range $values.secrets }}
+              {{- range append ($values.secrets | default list) $values.keySecret | compact | uniq }}
               - secret:
                   name: {{ quote . }}
               {{- end }}
