@@ -1,5 +1,5 @@
 // Cases for the conditions of an agreement (docs/cluster.md), as in cases.ts. The first owner aggregates, and the second is its witness.
-import { minuteMs, secondMs } from '../../src/base/index.ts';
+import { minuteMs, secondMs, windowMs } from '../../src/base/index.ts';
 import type { NodeName } from '../../src/cluster/index.ts';
 import { partitionOf } from './data.ts';
 import { type Case, series, Stage } from './stage.ts';
@@ -33,6 +33,16 @@ async function aggregate(stage: Stage, between: () => unknown = () => {}): Promi
 export const missedByAggregator: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 4);
   await writeWithout(stage, [stage.owner(0)], stage.owner(1));
+  await aggregate(stage);
+  return stage.end();
+};
+
+/** The aggregator has missed a sample that lies before the first step, which looks back to it. */
+export const missedBeforeFirstStep: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 4);
+  const sample = stage.cluster.scraped(series);
+  const timestampMs = sample.timestampMs - 4 * windowMs + 10 * minuteMs;
+  await writeWithout(stage, [stage.owner(0)], stage.owner(1), { ...sample, timestampMs });
   await aggregate(stage);
   return stage.end();
 };
@@ -121,6 +131,7 @@ export const droppedAfterComparison: Case = async (seed, plant) => {
 
 export const agreementCases: Readonly<Record<string, Case>> = {
   missedByAggregator,
+  missedBeforeFirstStep,
   overwrittenWithoutAggregator,
   missedByTwoOwners,
   aggregatorLostAfterComparison,

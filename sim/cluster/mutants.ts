@@ -5,6 +5,7 @@ import type { PeerLinks, ReceivedFrame } from '../../src/cluster/index.ts';
 import {
   aggregatorLostAfterComparison,
   droppedAfterComparison,
+  missedBeforeFirstStep,
   missedByAggregator,
   missedByTwoOwners,
   overwrittenWithoutAggregator,
@@ -89,7 +90,7 @@ export interface Mutant extends Plant {
 export const mutants: Readonly<Record<string, Mutant>> = {
   'an ack before sync': { case: retriedThenPowerLost, store: { acksBeforeSync: true } },
   'a duplicate acked before sync': { case: retriedThenPowerLost, store: { acksDuplicatesBeforeSync: true } },
-  'log cut before its marks are saved': { case: restartedTwice, firstSeed: 52, store: { cutsUnasked: true } },
+  'log cut before its marks are saved': { case: restartedTwice, firstSeed: 104, store: { cutsUnasked: true } },
   'a dropped hint': { firstSeed: 7, decisions: { mayDrop: () => true } },
   'delivered hints dropped by their new owner': { case: ownedAfterHints, decisions: { adoptsHints: () => false } },
   'a wrong merge order': { firstSeed: 6, store: { prefersLastArrived: true } },
@@ -113,7 +114,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
       mayClear: (owners, confirmed, self) => owners.every((owner) => owner === self || confirmed.includes(owner)),
     },
   },
-  'no re-mark on a change of owners': { firstSeed: 8, decisions: { remarks: () => false } },
+  'no re-mark on a change of owners': { firstSeed: 12, decisions: { remarks: () => false } },
   'data read before marks': { links: readsDataBeforeMarks },
   'marks set and cleared again, taken for unchanged': {
     case: repairedDuringRead,
@@ -121,7 +122,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   },
   'a repair copy acked without a mark': { case: copiedThenWritten, store: { hidesDuplicates: true } },
   "a removed store's ack counted": { case: removedThenWrites, decisions: { countsAck: () => true } },
-  'an uncounted loss': { firstSeed: 27, decisions: { countedLostStores: () => [] } },
+  'an uncounted loss': { firstSeed: 29, decisions: { countedLostStores: () => [] } },
   'a join without confirmations': { case: joinedAcrossSplit, decisions: { isJoinConfirmed: () => true } },
   'a quorum of one': { decisions: { quorum: () => 1 } },
   'a frame under an old dictionary': { store: { ignoresDictionaries: true }, keepsDictionaries: true },
@@ -137,7 +138,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
     case: writtenWhileDropping,
     decisions: { countsForNothing: () => false },
   },
-  'a wrong clock that drops': { firstSeed: 20, decisions: { isClockTrusted: () => true } },
+  'a wrong clock that drops': { firstSeed: 24, decisions: { isClockTrusted: () => true } },
   'a stale bitmap under the same name': { decisions: { nameOfBitmap: () => 'partitions' } },
   'a sum that heeds no marks': {
     aggregation: { heard: (heard) => new Map([...heard.keys()].map((name) => [name, new Map()])) },
@@ -152,7 +153,10 @@ export const mutants: Readonly<Record<string, Mutant>> = {
     case: missedByAggregator,
     aggregation: { told: (told, { isFirstRound }) => (isFirstRound ? told : []) },
   },
-  'an agreement that forgets how far steps look back': { firstSeed: 2, aggregation: { ignoresReach: true } },
+  'an agreement that forgets how far steps look back': {
+    case: missedBeforeFirstStep,
+    aggregation: { ignoresReach: true },
+  },
   'an agreement that counts disputed partitions twice': {
     case: overwrittenWithoutAggregator,
     aggregation: { aggregatesDisputed: true },
