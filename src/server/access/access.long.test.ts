@@ -231,6 +231,14 @@ test('requests over the rate limit are refused, writes with a status after which
   });
 });
 
+test('a log-in that comes later is refused beside anonymous roles, as at the start', async () => {
+  const addUsers = async ({ node }: TestNode, file: string): Promise<void> => {
+    writeFileSync(file, users);
+    await assert.rejects(node.reload(), /WEB_CONFIG: .*--allow-anonymous would let anyone past the log-in/);
+  };
+  await withNode('', addUsers, { 'allow-anonymous': 'read' });
+});
+
 suite('certificates', { skip: hasOpenssl ? false : 'SKIPPED, NOT PROVED: no openssl' }, () => {
   const certificates = new TestCertificates();
   const { directory } = certificates;
@@ -279,6 +287,20 @@ suite('certificates', { skip: hasOpenssl ? false : 'SKIPPED, NOT PROVED: no open
       for (const client of ['grafana', 'other', 'forged', '']) found.push(await statusOf(url, client));
       assert.deepEqual(found, [200, 'refused', 'refused', 'refused']);
     });
+  });
+
+  test('beside a key, an optional certificate is a credential only if it is verified', async () => {
+    const rules = (type: string): string =>
+      section('node', `  client_ca_file: ${inFolder('ca.crt')}\n  client_auth_type: ${type}\n`);
+    for (const [yaml, expected] of [
+      [rules('VerifyClientCertIfGiven'), [200, 'refused', 401]],
+      [rules('RequestClientCert'), [401, 401, 401]],
+      [rules('VerifyClientCertIfGiven') + users, [401, 'refused', 401]],
+    ] as const) {
+      const ask = async ({ url }: TestNode): Promise<void> =>
+        assert.deepEqual(await Promise.all(['grafana', 'forged', ''].map((client) => statusOf(url, client))), expected);
+      await withNode(yaml, ask, { 'key-file': newKeyFile() });
+    }
   });
 
   test('a file that loses its rules for clients lets nobody more in, and later changes still apply', async () => {
