@@ -92,6 +92,7 @@ a + form { padding-top: 16px; border-top: 1px solid light-dark(#dde1e5, #31373f)
 p, a { overflow-wrap: anywhere; }
 :focus-visible { outline: 2px solid var(--accent); outline-offset: 2px; }
 p { margin: 0; }
+code { font-size: 13px; }
 [role=alert] { color: var(--error); }
 </style>
 </head>

@@ -119,7 +119,7 @@ test('the .deb is installed on a data disk, upgraded and removed, and the data s
   machine.shell('dpkg --install /new.deb');
   await ready(machine);
   assert.match(machine.shell('curl --silent localhost:9080/api/v1/labels'), /LOG_IN_NEEDED/);
-  assert.match(machine.shell('timbala export installed --key-file=/etc/timbala/timbala.key'), /"first"/);
+  assert.match(machine.shell('timbala export installed --format=jsonl --key-file=/etc/timbala/timbala.key'), /"first"/);
 });
 
 test('an upgrade leaves a node running that its cluster needs', { skip }, async (context) => {
