@@ -57,7 +57,10 @@ test('a clone that reaches neither its original nor a member waits, and stays ou
   const clone = outsiders.startClone('n0') ?? assert.fail();
   cluster.isolate(clone.endpoint.name);
   await stage.pass(10 * secondMs);
-  assert.match(errorMessage(clone.failure), /waits until another member responds.*remove the file cluster\/store/);
+  assert.match(
+    errorMessage(clone.failure),
+    /waits until a member that is in the cluster responds.*remove the file cluster\/store/,
+  );
   cluster.network.heal();
   await stage.pass(5 * secondMs);
   assert.match(errorMessage(clone.failure), /^CLUSTER_CLONE/);

@@ -10,6 +10,11 @@ import { type ClusterNodeOptions, type ClusterPorts, decisionsOf, timingOf } fro
 
 const asCopy = 'stop it, remove the file cluster/store from its data directory, and see docs/operating/copies.md';
 
+/** It names no node, so anybody may read it. */
+export const movedRemedy =
+  'Start a member that has kept its address. If all members have new addresses, stop them all, remove the file cluster/store from each ' +
+  'data directory, and start them with the new addresses in --peers';
+
 /** Throws CLUSTER_NAME_IN_USE if another process responds under this node's name at the address of its entry. */
 export async function refuseNameInUse(entry: Member, options: ClusterNodeOptions, ports: ClusterPorts): Promise<void> {
   if (!(await isNameInUseAt(entry.address, options, ports))) return;
@@ -22,7 +27,7 @@ export async function refuseNameInUse(entry: Member, options: ClusterNodeOptions
 
 /**
  * Resolves if the member `self` may continue at its new address. Throws CLUSTER_CLONE if it still runs at the old one, and
- * CLUSTER_NOT_FOUND as long as no other member answers.
+ * CLUSTER_MOVED as long as no other member answers.
  */
 export async function confirmMove(
   own: ClusterState,
@@ -43,9 +48,9 @@ export async function confirmMove(
   const states = heard.members.map((each) => each.clusterState).filter(({ clusterId }) => clusterId === own.clusterId);
   if (states.length === 0) {
     throw new TimbalaError(
-      'CLUSTER_NOT_FOUND',
-      `${self.name} has a new address, and waits until another member responds (${heard.failures.join('; ')}). Start ` +
-        `one. If all members are gone, or if this is a clone to be opened by itself, ${asCopy}`,
+      'CLUSTER_MOVED',
+      `${self.name} has a new address, and waits until a member that is in the cluster responds (${heard.failures.join('; ')}). ` +
+        `${movedRemedy}. If this is a clone to be opened by itself, ${asCopy}`,
     );
   }
   const latest = states.reduce((all, each) => all.merge(each), own);

@@ -51,6 +51,7 @@ test('peers or a gossip address make a node a cluster member', () => {
       { host: '::1', port: 7951 },
     ],
     zone: 'z',
+    allowsUnevenZone: false,
     allowsPlainPeers: false,
     peerTls: undefined,
   });

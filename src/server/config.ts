@@ -15,6 +15,7 @@ export interface ClusterConfig {
   /** Gossip addresses of possible members. If there are none, this node founds a cluster. */
   readonly peers: readonly HostPort[];
   readonly zone: string;
+  readonly allowsUnevenZone: boolean;
   /** `peers` of --allow-anonymous: members without the key are accepted. */
   readonly allowsPlainPeers: boolean;
   /** Undefined: connections between nodes are not encrypted. */
@@ -160,6 +161,7 @@ export function parseConfig(
           },
           peers,
           zone: parse('zone'),
+          allowsUnevenZone: parse('uneven-zone'),
           allowsPlainPeers: allowsPeers,
           peerTls,
         }

@@ -408,6 +408,13 @@ export const options = {
     defaultText: '',
     help: "availability zone or rack of the node. Replicas are placed in different zones. It can't be changed after the node has joined",
   },
+  'uneven-zone': {
+    group: 'cluster',
+    schema: onOff,
+    placeholder: 'on|off',
+    defaultText: 'off',
+    help: 'on: join the cluster even if --zone gives this node far more data than the other members have',
+  },
   'gossip-key-file': {
     group: 'peer-security',
     schema: optionalPath,

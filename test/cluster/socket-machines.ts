@@ -67,7 +67,7 @@ export async function startMachine({ name, port, peers, disk, memory = {}, ...gi
       try {
         return await ClusterNode.start(options, { store, links, clock, random, log });
       } catch (error) {
-        if (!hasCode(error, 'CLUSTER_NOT_FOUND')) throw error;
+        if (!hasCode(error, 'CLUSTER_NOT_FOUND', 'CLUSTER_MOVED')) throw error;
         await sleep(50);
       }
     }

@@ -57,6 +57,8 @@ spec:
             {{- include "timbala.options" $ | nindent 12 }}
             {{- if $zone }}
             - --zone={{ $zone }}
+            # All zones get the same number of pods, but one pod of a new zone joins first.
+            - --uneven-zone=on
             {{- end }}
           env:
             - name: POD_NAME

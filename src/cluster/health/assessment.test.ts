@@ -81,7 +81,12 @@ test('the tolerance names what stands against a further failure', () => {
     ],
     [look(3, { b: { report: fullDisk } }), 'limited', /writes would have to wait: the disk of b is full/],
     [look(4, { b: { report: fullDisk } }), 'full', /^The cluster survives the loss of one node\.$/],
-    [look(6, { a: { zone: 'x' }, b: { zone: 'y' } }), 'full', /also survives the loss of a whole zone/],
+    [look(6, { a: { zone: 'x' }, b: { zone: 'y' } }), 'full', /^The cluster survives the loss of one node\.$/],
+    [
+      look(4, { a: { zone: 'x' }, b: { zone: 'y' }, c: { zone: 'z' }, d: { zone: 'z' } }),
+      'full',
+      /also survives the loss of a whole zone/,
+    ],
   ];
   for (const [{ tolerance }, level, text] of cases) {
     assert.match(tolerance.text, text);
