@@ -29,7 +29,7 @@ const acrossLabels = {
 const allSeries = '{__name__=~".+", __name__!~"timbala_.*", job!="timbala", alertname!~"Timbala.*"}';
 const unlikeValues = /^(?:scrape_duration_seconds|scrape_series_added|ALERTS_FOR_STATE)\b/;
 /** Counters, the parts of histograms and summaries, and results of rules. Those of the shop's rules move only if their names say so. */
-const movingValues = /^(?:\w+_(?:total|bucket|sum|count)\{|[\w:]*(?:rate|over_time|ratio|utilisation))/;
+const movingValues = /^(?:\w+_(?:total|bucket|sum|count)(?:\{|$)|[\w:]*(?:rate|over_time|ratio|utilisation))/;
 
 type ComparedLoad = Pick<Load, 'hasAlertRule'> & { readonly size: Pick<Load['size'], 'ruleIntervalMs'> };
 

@@ -41,8 +41,6 @@ function randomMetrics(random: SeededRandom, endMs: number, aggregationTemporali
         count: sum(positive) + sum(negative) + zeroCount,
         sum: 3.5,
         zeroCount,
-        // Without one, the node deliberately keeps that of Prometheus 3.16.
-        zeroThreshold: 2 ** -900,
         positive: { offset: random.below(40) - 20, bucketCounts: positive },
         negative: { offset: -2, bucketCounts: negative },
       };
@@ -136,8 +134,10 @@ test('the section otlp has the same effect', { skip: !prometheus && skipReason }
   });
   const resourceMetrics = [
     resourceOf({ 'host.name': 'h', 'k8s.pod/name': 'p', 'http.route': 'r' }),
-    resourceOf({ 'service.instance.id': 'bare' }),
+    resourceOf({ 'service.instance.id': 'other', 'os.type': 'linux' }),
   ];
+  // Without the prefix `key`, nothing would remain of that name.
+  const body = Buffer.from(JSON.stringify({ resourceMetrics }).replaceAll('"ü"', '"üa"'));
   for (const [index, otlp] of sections.entries()) {
     const config = JSON.stringify({ otlp });
     const extraArguments = ['--web.enable-otlp-receiver'];
@@ -146,7 +146,7 @@ test('the section otlp has the same effect', { skip: !prometheus && skipReason }
       startTimbala({ directory: `${directory}/ours-${index}`, config }),
     ]);
     const storedBy = async ({ url }: { url: string }): Promise<SeriesEntry[]> => {
-      await post(url, 'otlp/v1/metrics', 'application/json', Buffer.from(JSON.stringify({ resourceMetrics })));
+      await post(url, 'otlp/v1/metrics', 'application/json', body);
       return seriesOf(url, 'shop', nowMs);
     };
     const [expected = [], stored] = await Promise.all(servers.map(storedBy)).finally(() =>

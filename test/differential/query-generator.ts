@@ -97,7 +97,8 @@ export class QueryGenerator {
           tokens.splice(at, 1, token.slice(0, Math.floor(token.length / 2)));
       }
     }
-    return tokens.join('');
+    // The Prometheus that the tests run is older than 3.17, where a name may go on after a dot.
+    return tokens.join('').replaceAll(/("[^"]*")|(?<=\b[a-z_]\w*:*)(?=\.)/gi, (_, text?: string) => text ?? ' ');
   }
 
   #one(of: number): boolean {
