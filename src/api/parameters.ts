@@ -73,7 +73,7 @@ export class Parameters {
       throw invalidParameter('limit', `strconv.Atoi: parsing ${JSON.stringify(text)}: invalid syntax`);
     }
     const limit = Number(text);
-    if (BigInt(text.replace(/^[+-]/, '')) > goIntMax) {
+    if (!Number.isFinite(limit) || BigInt(text.replace(/^[+-]?0*/, '')) > goIntMax) {
       throw invalidParameter('limit', `strconv.Atoi: parsing ${JSON.stringify(text)}: value out of range`);
     }
     if (limit < 0) throw invalidParameter('limit', 'limit must be non-negative');

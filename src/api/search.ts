@@ -2,7 +2,7 @@
 // completion. The answer consists of lines of JSON: batches of results, then whether there are more.
 import { errorMessage, hourMs } from '../base/index.ts';
 import type { LabelRequest, QueryControl } from '../promql/index.ts';
-import { metricNameLabel } from '../model/index.ts';
+import { inputTooLarge, metricNameLabel } from '../model/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, type QueryContext } from './call.ts';
 import { selectorsParameter, withoutParameterName } from './discovery.ts';
 import { ApiError } from './errors.ts';
@@ -14,6 +14,8 @@ import { type SearchTerms, textMatch } from './search-match.ts';
 export type SearchEndpoint = 'search_metric_names' | 'search_label_names' | 'search_label_values';
 
 const termsMax = 32;
+/** The similarity of a term and a value takes the product of their lengths. */
+const termLengthMax = 1024;
 const limitDefault = 100;
 /** Prometheus's default of --web.search.max-limit. */
 const limitMax = 10_000;
@@ -95,6 +97,8 @@ function readTerms(parameters: Parameters): SearchTerms {
   if (terms.length > termsMax) {
     throw new ApiError('bad_data', `too many search[] terms: got ${terms.length}, maximum is ${termsMax}`);
   }
+  if (terms.some(({ length }) => length > termLengthMax))
+    throw inputTooLarge('the length of a search term', termLengthMax, 'shorten it');
   const threshold = parameters.get('fuzz_threshold') || '0';
   if (!/^[+-]?\d+$/.test(threshold) || Number(threshold) < 0 || Number(threshold) > 100) {
     throw new ApiError('bad_data', `invalid fuzz_threshold ${JSON.stringify(threshold)}: must be 0-100`);

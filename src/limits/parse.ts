@@ -1,8 +1,9 @@
 // Reads the document `limits`, or the section `timbala.limits` of a configuration file. One mistake refuses the whole.
 import * as z from 'zod';
 import { dayMs, errorMessage, hasCode } from '../base/index.ts';
-import { ConfigFile, list, mapOf, printYaml, section } from '../documents/yaml/index.ts';
+import { ConfigFile, hasMoreTokens, list, mapOf, printYaml, section } from '../documents/yaml/index.ts';
 import {
+  inputTooLarge,
   isTenantName,
   type PlainSelector,
   SelectorBudget,
@@ -16,6 +17,8 @@ import type { Limits, TenantLimits } from './limits.ts';
 
 /** Each new series is matched against all selectors of its tenant. */
 const selectorsCountMax = 100;
+/** The main thread parses an upload. This has room for 20,000 tenants, or 60,000 metrics. */
+const tokensMax = 200_000;
 
 /** A text that `parse` reads. What it throws becomes the mistake. */
 const parsedBy = <Value>(expected: string, parse: (text: string) => Value): z.ZodType<Value> =>
@@ -128,8 +131,10 @@ interface LimitsDocument {
 /** An upload is reviewed, and then comes back as the stored document. A large one takes a second to parse. */
 let last: { readonly yaml: string; readonly read: LimitsDocument } | undefined;
 
-/** An empty text sets no limit. `place`: what errors call it. Throws LIMITS_INVALID, which names the line. */
+/** An empty text sets no limit. `place`: what errors call it. Throws LIMITS_INVALID, which names the line, and INPUT_TOO_LARGE. */
 export function parseLimits(yaml: string, place: string): Limits {
+  if (hasMoreTokens(yaml, tokensMax))
+    throw inputTooLarge(`the number of keys, values and punctuation marks in ${place}`, tokensMax, 'use fewer');
   const file = new ConfigFile(yaml, place, 'LIMITS_INVALID');
   refuseLarge(file, []);
   last = { yaml, read: documentOf(file) };

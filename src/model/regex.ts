@@ -39,6 +39,8 @@ export function regexSizeOf(pattern: string): number {
     // The library looks up the other case of each character of a range.
     const wideRangesCount = isFolded && token.startsWith('[') ? (token.match(/-(?:\\x\{|[^ -~])/g)?.length ?? 0) : 0;
     size += Math.max(token.length, literal ? 0 : sizes.operator);
+    // The library searches the rest of the pattern for the end of each name of a class.
+    if (token.startsWith('[')) size += (token.match(/\[:(?!\^?[a-z]+:\])/g)?.length ?? 0) * sizes.unicodeClass;
     size += sizes.unicodeClass * unicodeClassesCount + sizes.foldedWideClass * wideRangesCount;
     if (modifier) lastSize += sizes.operator;
     else lastSize = token === ')' ? size - (groups.pop() ?? 0) : 0;
@@ -46,9 +48,15 @@ export function regexSizeOf(pattern: string): number {
   return size;
 }
 
+/** For a pattern whose groups are read. Each of the library's threads, of which every instruction may have one, then keeps all groups. */
+export function capturingSizeOf(pattern: string): number {
+  const groupsCount = pattern.match(/\((?!\?:)/g)?.length ?? 0;
+  return Math.ceil(regexSizeOf(pattern) * (1 + groupsCount / 20));
+}
+
 /** The expression is not anchored. Throws INPUT_TOO_LARGE, and REGEX_INVALID with RE2's reason. */
 export function compileRegex(pattern: string, budget = new SelectorBudget('kept')): RE2JS {
-  const size = regexSizeOf(pattern);
+  const size = capturingSizeOf(pattern);
   budget.countRegex(size);
   return compileCounted(pattern, size);
 }

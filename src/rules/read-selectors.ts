@@ -15,7 +15,9 @@ function selectorsOfRule(rule: Rule): PlainSelector[] {
   // A template may put its query together as it runs, so each of its words counts as a name.
   const templates = rule.kind === 'alerting' ? [...rule.labelTemplates, ...rule.annotationTemplates] : [];
   const words = templates.flatMap(([, { text }]) =>
-    /\{\{[^]*\bquery\b/.test(text) ? (text.match(/[a-zA-Z_:][\w:]*/g) ?? []) : [],
+    text.includes('{{') && /\bquery\b/.test(text.slice(text.indexOf('{{')))
+      ? (text.match(/[a-zA-Z_:][\w:]*/g) ?? [])
+      : [],
   );
   const implied = /\binfo\(/.test(rule.expression) ? ['target_info'] : [];
   return [...written, ...[...words, ...implied].map((name): PlainSelector => [[metricNameLabel, '=', name]])];

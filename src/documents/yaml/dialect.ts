@@ -87,6 +87,14 @@ function* tokensOf(yaml: string, lines: LineCounter): Generator<CST.Token> {
   yield* parser.end();
 }
 
+/** Whether the text has more keys, values and punctuation marks than this. Parsing takes up to a kilobyte for each. */
+export function hasMoreTokens(yaml: string, countMax: number): boolean {
+  let count = 0;
+  for (const source of laxLexer().lex(yaml))
+    if (source !== '\x1f' && source.trim() !== '' && ++count > countMax) return true;
+  return false;
+}
+
 const isAllowedByGoYaml = ({ message }: YAMLError): boolean => message.startsWith('Comments must be separated');
 
 /** The first key that its map has twice. The package's own check compares each key with all earlier ones. */

@@ -7,8 +7,8 @@ const special: ReadonlyMap<string, number> = new Map([
   ['nan', NaN],
 ]);
 
-const decimalPattern = /^[+-]?(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:[eE][+-]?[0-9]+)?$/;
-const hexadecimalPattern = /^([+-]?)0[xX]([0-9a-fA-F]*)\.?([0-9a-fA-F]*)[pP]([+-]?[0-9]+)$/;
+const decimalPattern = /^[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][+-]?[0-9]+)?$/;
+const hexadecimalPattern = /^([+-]?)0[xX]([0-9a-fA-F]*)(?:\.([0-9a-fA-F]*))?[pP]([+-]?[0-9]+)$/;
 
 function syntaxError(call: string, text: string): SyntaxError {
   return new SyntaxError(`strconv.${call}: parsing ${JSON.stringify(text)}: invalid syntax`);

@@ -1,6 +1,6 @@
 // The parser: a Pratt parser (operator precedence by recursion) for the grammar of Prometheus 3.17. It stops at the first error, with
 // Prometheus's text and position.
-import { type Labels, type Matcher, regexSizeOf, type SelectorBudget } from '../../model/index.ts';
+import { capturingSizeOf, type Labels, type Matcher, type SelectorBudget } from '../../model/index.ts';
 import { functionSignatures } from './signatures.ts';
 import { formatFixed } from '../numbers/index.ts';
 import type {
@@ -185,7 +185,7 @@ class Parser {
     if (name.text === 'label_replace') {
       let pattern = values[4];
       while (pattern?.kind === 'parentheses') pattern = pattern.expression;
-      if (pattern?.kind === 'string') this.#tokens.budget.countRegex(regexSizeOf(pattern.value));
+      if (pattern?.kind === 'string') this.#tokens.budget.countRegex(capturingSizeOf(pattern.value));
     }
     return { kind: 'call', function: name.text, arguments: values, position: { start: name.start, end } };
   }

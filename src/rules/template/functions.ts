@@ -3,6 +3,7 @@ import { LRUCache } from 'lru-cache';
 import { RE2JS } from 're2js';
 import { errorMessage } from '../../base/index.ts';
 import {
+  capturingSizeOf,
   compareUtf8,
   groupsOfMatch,
   regexSizeOf,
@@ -111,7 +112,7 @@ const patterns = new LRUCache<string, RE2JS>({
   maxSize: selectorLimits.keptRegexSize,
   sizeCalculation: (_, text) => regexSizeOf(text),
   memoMethod: (text) => {
-    new SelectorBudget('kept').countRegex(regexSizeOf(text));
+    new SelectorBudget('kept').countRegex(capturingSizeOf(text));
     return RE2JS.compile(text);
   },
 });
