@@ -135,8 +135,9 @@ function pageAnswer(control: LogInControl, status: number, { to, message, up }: 
     provider &&
     `<a href="${escaped(provider.siteUrl.href)}oidc-login${query}" data-wanted="${escaped(locationOf(to))}">` +
       `Log in with ${escaped(provider.name)}</a>`;
-  const target = up === undefined ? '' : ` action="${up}login"><input type="hidden" name="to" value="${escaped(to)}"`;
-  const form = `<form method="post"${target}>
+  // A parameter without a value would be refused.
+  const wanted = to && `<input type="hidden" name="to" value="${escaped(to)}">`;
+  const form = `<form method="post"${up === undefined ? '>' : ` action="${up}login">${wanted}`}
 ${control.hasPasswords() ? passwordFields : tokenField}
 <button>Log in</button>
 <p>${control.hasPasswords() ? 'A token works as the password of any name. ' : ''}${tokenAdvice}</p>
