@@ -30,7 +30,7 @@ suite('a member that is restarted with other keys', { skip }, () => {
     `--peer-tls-key=${at(`${name}.key`)}`,
     `--peer-tls-ca=${at(`${authority}.crt`)}`,
   ];
-  const key = (name = 'ours'): string => `--gossip-key-file=${at(`${name}.keys`)}`;
+  const key = (name = 'ours'): string => `--key-file=${at(`${name}.keys`)}`;
   const environment = { TIMBALA_ALLOW_ANONYMOUS: 'admin' };
   let cluster: LocalCluster;
   let healthy: LocalNode;
@@ -100,7 +100,7 @@ suite('a member that is restarted with other keys', { skip }, () => {
   test('with another gossip key it works, and both sides name the key', async () => {
     await restart(key('other'), ...tls('right'));
     await node.ready();
-    for (const asked of [healthy, node]) await says(asked, /needs attention[^]*not to gossip.*--gossip-key-file/);
+    for (const asked of [healthy, node]) await says(asked, /needs attention[^]*not to gossip.*--key-file/);
   });
 
   test('while its peers are down, it is ready', async () => {
