@@ -2,7 +2,7 @@
 import { minuteMs, secondMs, windowMs } from '../../src/base/index.ts';
 import type { NodeName } from '../../src/cluster/index.ts';
 import { partitionOf } from './data.ts';
-import { type Case, series, Stage } from './stage.ts';
+import { type Case, series, Stage, withoutDebts } from './stage.ts';
 
 async function writeWithout(
   stage: Stage,
@@ -31,7 +31,7 @@ async function aggregate(stage: Stage, between: () => unknown = () => {}): Promi
 
 /** The aggregator has missed the only sample of its partition. */
 export const missedByAggregator: Case = async (seed, plant) => {
-  const stage = await Stage.set(seed, plant, 4);
+  const stage = await Stage.set(seed, withoutDebts(plant), 4);
   await writeWithout(stage, [stage.owner(0)], stage.owner(1));
   await aggregate(stage);
   return stage.end();
@@ -39,7 +39,7 @@ export const missedByAggregator: Case = async (seed, plant) => {
 
 /** The aggregator has missed a sample that lies before the first step, which looks back to it. */
 export const missedBeforeFirstStep: Case = async (seed, plant) => {
-  const stage = await Stage.set(seed, plant, 4);
+  const stage = await Stage.set(seed, withoutDebts(plant), 4);
   const sample = stage.cluster.scraped(series);
   const timestampMs = sample.timestampMs - 4 * windowMs + 10 * minuteMs;
   await writeWithout(stage, [stage.owner(0)], stage.owner(1), { ...sample, timestampMs });
@@ -49,7 +49,7 @@ export const missedBeforeFirstStep: Case = async (seed, plant) => {
 
 /** The aggregator has missed a second, larger value for a timestamp. */
 export const overwrittenWithoutAggregator: Case = async (seed, plant) => {
-  const stage = await Stage.set(seed, plant, 4);
+  const stage = await Stage.set(seed, withoutDebts(plant), 4);
   const first = stage.cluster.scraped(series);
   await writeWithout(stage, [], stage.owner(1), first);
   await writeWithout(stage, [stage.owner(0)], stage.owner(1), {
@@ -62,7 +62,7 @@ export const overwrittenWithoutAggregator: Case = async (seed, plant) => {
 
 /** Both owners that are usually compared have missed a sample, and a fallback replica can't deliver its hint. */
 export const missedByTwoOwners: Case = async (seed, plant) => {
-  const stage = await Stage.set(seed, plant, 5);
+  const stage = await Stage.set(seed, withoutDebts(plant), 5);
   const absent = [stage.owner(0), stage.owner(1)];
   await writeWithout(stage, [], stage.owner(2));
   await writeWithout(stage, [...absent, stage.other()], stage.owner(2));
@@ -73,7 +73,7 @@ export const missedByTwoOwners: Case = async (seed, plant) => {
 
 /** The witness is down, so the third owner takes its place. Then the witness returns without the sample, and the aggregator fails. */
 export const aggregatorLostAfterComparison: Case = async (seed, plant) => {
-  const stage = await Stage.set(seed, plant, 4);
+  const stage = await Stage.set(seed, withoutDebts(plant), 4);
   await writeWithout(stage, [stage.owner(1)], stage.owner(0));
   stage.split(stage.owner(1));
   await aggregate(stage, () => {
@@ -85,7 +85,7 @@ export const aggregatorLostAfterComparison: Case = async (seed, plant) => {
 
 /** The aggregator has an acknowledged sample only in memory when it tells its digest. Then it loses power. */
 export const restartedAfterComparison: Case = async (seed, plant) => {
-  const stage = await Stage.set(seed, plant, 4);
+  const stage = await Stage.set(seed, withoutDebts(plant), 4);
   const { cluster } = stage;
   // The first write changes the cluster state, for which a slow disk would hold up all answers.
   await writeWithout(stage, [], stage.owner(1));
@@ -104,7 +104,7 @@ export const restartedAfterComparison: Case = async (seed, plant) => {
 
 /** The aggregator and its witness leave after the comparison. The third owner, which has missed the sample, is then the first. */
 export const ownersChangedAfterComparison: Case = async (seed, plant) => {
-  const stage = await Stage.set(seed, plant, 6);
+  const stage = await Stage.set(seed, withoutDebts(plant), 6);
   const { cluster } = stage;
   const [third, asking] = [stage.owner(2), stage.node(stage.other())];
   await writeWithout(stage, [third], stage.owner(0));
@@ -120,7 +120,7 @@ export const ownersChangedAfterComparison: Case = async (seed, plant) => {
 
 /** The aggregator has become an owner again while it drops the partition. The samples go after the comparison, before the drop ends. */
 export const droppedAfterComparison: Case = async (seed, plant) => {
-  const stage = await Stage.set(seed, plant, 4);
+  const stage = await Stage.set(seed, withoutDebts(plant), 4);
   const { state } = stage.node(stage.owner(0));
   // No node begins a drop while it has a dirty mark, so the sample has to come later.
   state.beginDrop(partitionOf(series));

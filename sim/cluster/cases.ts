@@ -1,9 +1,9 @@
 // Sequences of events that random simulations hit too rarely, written step by step for one series. The checker knows the right
 // answer to the queries at the end. With the planted bug for which a case was made (mutants.ts), an answer is wrong.
 import { hourMs, minuteMs, secondMs, windowMs } from '../../src/base/index.ts';
-import type { PeerLinks } from '../../src/cluster/index.ts';
+import type { NodeName, PeerLinks } from '../../src/cluster/index.ts';
 import { partitionOf, partitionsCount } from './data.ts';
-import { type Case, lastWindow, series, Stage } from './stage.ts';
+import { type Case, lastWindow, series, Stage, withoutDebts } from './stage.ts';
 
 /** A client sends a sample again while two owners have it only in memory. Both lose power before it is on disk. */
 export const retriedThenPowerLost: Case = async (seed, plant) => {
@@ -136,9 +136,11 @@ export const leftWithOneOwner: Case = async (seed, plant) => {
  * third one.
  */
 export const retriedWhileAway: Case = async (seed, plant) => {
-  const stage = await Stage.set(seed, plant, 3);
+  const stage = await Stage.set(seed, withoutDebts(plant), 3);
   const { cluster } = stage;
   const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  // The fills of the founders would copy the sample a third time.
+  await stage.pass(5 * secondMs);
   stage.split(c);
   const sample = cluster.newSample(series);
   stage.write(a, sample);
@@ -152,26 +154,46 @@ export const retriedWhileAway: Case = async (seed, plant) => {
 };
 
 /** A machine's disk is restored from a snapshot, which lacks samples that the machine has acknowledged. */
-export const setBackToSnapshot: Case = async (seed, plant) => {
-  const stage = await Stage.set(seed, plant, 3);
+const setBack =
+  (beforeContact?: (stage: Stage, name: NodeName) => Promise<void>): Case =>
+  async (seed, plant) => {
+    const stage = await Stage.set(seed, plant, 3);
+    const { cluster } = stage;
+    const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+    const machine = cluster.machines.get(b);
+    const snapshot = machine?.disk.copy();
+    stage.split(c);
+    for (let count = 0; count < 4; count++) stage.write(a, cluster.newSample(series));
+    await stage.pass(2 * secondMs);
+    cluster.crash(b);
+    if (machine && snapshot) machine.disk = snapshot;
+    await beforeContact?.(stage, b);
+    cluster.start(b, [a, c]);
+    // It replays its WAL twice, because it becomes a new store.
+    await stage.pass(10 * secondMs);
+    // Now only node a has the samples. A read may leave out a, but not b as well.
+    cluster.network.heal();
+    stage.split(a);
+    await stage.read(b);
+    return stage.end();
+  };
+
+export const setBackToSnapshot = setBack();
+
+/** It first runs twice without its peers. The writes that it refuses meanwhile carry its WAL past what they have seen. */
+export const setBackAndRestarted = setBack(async (stage, name) => {
   const { cluster } = stage;
-  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
-  const machine = cluster.machines.get(b);
-  const snapshot = machine?.disk.copy();
-  stage.split(c);
-  for (let count = 0; count < 4; count++) stage.write(a, cluster.newSample(series));
-  await stage.pass(2 * secondMs);
-  cluster.crash(b);
-  if (machine && snapshot) machine.disk = snapshot;
-  cluster.start(b, [a, c]);
-  // It replays its WAL twice, because it becomes a new store.
-  await stage.pass(10 * secondMs);
-  // Now only node a has the samples. A read may leave out a, but not b as well.
+  stage.split(name);
+  for (const end of [() => cluster.crash(name), () => stage.finish(cluster.stop(name))]) {
+    cluster.start(name, stage.owners);
+    await stage.pass(5 * secondMs);
+    for (let count = 0; count < 6; count++) stage.write(name, cluster.scraped(series));
+    await stage.pass(secondMs);
+    await end();
+  }
   cluster.network.heal();
-  stage.split(a);
-  await stage.read(b);
-  return stage.end();
-};
+  stage.split(stage.owner(2));
+});
 
 /**
  * Two nodes have a sample, and one of them is removed. The other one learns this while it replays its WAL. It can't send the
@@ -428,6 +450,7 @@ export const cases: Readonly<Record<string, Case>> = {
   leftWithOneOwner,
   retriedWhileAway,
   setBackToSnapshot,
+  setBackAndRestarted,
   lostStoreHeardWhileReplaying,
   restartedTwice,
   heardWhileLoading,

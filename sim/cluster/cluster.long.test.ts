@@ -12,6 +12,10 @@ const rareSeed = 10_074;
 const catchingSeedsMax = 80;
 const events = [
   'crash',
+  'stop',
+  'restart after a rollback',
+  'debtSamplesSent',
+  'debtSamplesGivenUp',
   'join',
   'wipe',
   'remove',

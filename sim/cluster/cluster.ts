@@ -219,6 +219,13 @@ export class SimCluster {
     machine.process = undefined;
   }
 
+  /** Stops a machine in order, as the server does: its process first tries to pay its debts. */
+  async stop(name: NodeName): Promise<void> {
+    const process = this.machines.get(name)?.process;
+    await process?.node?.writer.drain();
+    if (this.machines.get(name)?.process === process) this.crash(name);
+  }
+
   /** The bucket gets what a machine has on its disk, with the samples that deletes hide there. */
   move(name: NodeName): void {
     const disk = this.machines.get(name)?.disk;

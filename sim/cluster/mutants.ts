@@ -26,6 +26,7 @@ import {
   restartedTwice,
   retriedThenPowerLost,
   retriedWhileAway,
+  setBackAndRestarted,
   setBackToSnapshot,
   writtenWhileDropping,
 } from './cases.ts';
@@ -90,7 +91,7 @@ export interface Mutant extends Plant {
 export const mutants: Readonly<Record<string, Mutant>> = {
   'an ack before sync': { case: retriedThenPowerLost, store: { acksBeforeSync: true } },
   'a duplicate acked before sync': { case: retriedThenPowerLost, store: { acksDuplicatesBeforeSync: true } },
-  'log cut before its marks are saved': { case: restartedTwice, firstSeed: 104, store: { cutsUnasked: true } },
+  'log cut before its marks are saved': { case: restartedTwice, firstSeed: 139, store: { cutsUnasked: true } },
   'a dropped hint': { firstSeed: 7, decisions: { mayDrop: () => true } },
   'delivered hints dropped by their new owner': { case: ownedAfterHints, decisions: { adoptsHints: () => false } },
   'a wrong merge order': { firstSeed: 6, store: { prefersLastArrived: true } },
@@ -102,7 +103,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
     },
   },
   'a clear without one owner': {
-    firstSeed: 3,
+    firstSeed: 4,
     decisions: {
       mayClear: (owners, confirmed, self) =>
         owners.length >= 2 && owners.filter((owner) => owner === self || confirmed.includes(owner)).length >= 2,
@@ -114,7 +115,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
       mayClear: (owners, confirmed, self) => owners.every((owner) => owner === self || confirmed.includes(owner)),
     },
   },
-  'no re-mark on a change of owners': { firstSeed: 12, decisions: { remarks: () => false } },
+  'no re-mark on a change of owners': { firstSeed: 13, decisions: { remarks: () => false } },
   'data read before marks': { links: readsDataBeforeMarks },
   'marks set and cleared again, taken for unchanged': {
     case: repairedDuringRead,
@@ -122,7 +123,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   },
   'a repair copy acked without a mark': { case: copiedThenWritten, store: { hidesDuplicates: true } },
   "a removed store's ack counted": { case: removedThenWrites, decisions: { countsAck: () => true } },
-  'an uncounted loss': { firstSeed: 29, decisions: { countedLostStores: () => [] } },
+  'an uncounted loss': { firstSeed: 30, decisions: { countedLostStores: () => [] } },
   'a join without confirmations': { case: joinedAcrossSplit, decisions: { isJoinConfirmed: () => true } },
   'a quorum of one': { decisions: { quorum: () => 1 } },
   'a frame under an old dictionary': { store: { ignoresDictionaries: true }, keepsDictionaries: true },
@@ -133,12 +134,16 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'a delete on one node': { case: deletedAcrossSplit, decisions: { isDeleteStored: () => true } },
   'retention pulled back': { case: grownAfterRest, decisions: { comparedLimitMs: () => Number.NEGATIVE_INFINITY } },
   'a flush that cuts at an earlier retention': { case: raisedThenFlushed, store: { cutsAtToldRetention: true } },
+  'a restart that hides a rollback': {
+    case: setBackAndRestarted,
+    decisions: { startPosition: (recoveredPosition) => recoveredPosition },
+  },
   'a directory that was set back': { case: setBackToSnapshot, decisions: { continues: () => true } },
   'a partition that is being dropped, confirmed': {
     case: writtenWhileDropping,
     decisions: { countsForNothing: () => false },
   },
-  'a wrong clock that drops': { firstSeed: 24, decisions: { isClockTrusted: () => true } },
+  'a wrong clock that drops': { firstSeed: 4, decisions: { isClockTrusted: () => true } },
   'a stale bitmap under the same name': { decisions: { nameOfBitmap: () => 'partitions' } },
   'a sum that heeds no marks': {
     aggregation: { heard: (heard) => new Map([...heard.keys()].map((name) => [name, new Map()])) },
@@ -176,7 +181,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'an agreement that outlasts a restart': { case: restartedAfterComparison, decisions: { hasKeptSamples: () => true } },
   ...voucherMutants,
   'a founder that nobody asks': { case: foundedByUnlisted, firstSeed: 6, decisions: { askedClaimants: () => [] } },
-  'a read without two members': { firstSeed: 5, decisions: { mayLeaveOut: (storesCount) => storesCount <= 2 } },
+  'a read without two members': { firstSeed: 7, decisions: { mayLeaveOut: (storesCount) => storesCount <= 2 } },
   'a copy that calls its former cluster': { decisions: { asksFormerMembers: () => true } },
   'a clone that passes for a moved member': { case: clonedWhileRunning, decisions: { isNameInUse: () => false } },
   'a refused delete that returns': { case: refusedAndRepeated, decisions: { fencedStores: () => [] } },
@@ -188,7 +193,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   'leaves that count on each other': { case: leftTogether, decisions: { staysActive: () => true } },
   'resting samples left behind': {
     case: grownWhileResting,
-    firstSeed: 11,
+    firstSeed: 12,
     decisions: { comparedLimitMs: (horizonMs) => horizonMs },
   },
   'a piece that brings deleted samples back': { case: deletedWhileFilled, store: { numbersPiecesAtCommit: true } },
@@ -207,7 +212,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
     case: undoneInMinority,
     decisions: { mayMoveHorizons: (missedCount, _lostCount, membersCount) => 2 * missedCount < membersCount },
   },
-  'a horizon that reads ignore': { changesEntries: true, store: { readsHidden: true } },
+  'a horizon that reads ignore': { firstSeed: 4, changesEntries: true, store: { readsHidden: true } },
   'a horizon that merges apply too early': { firstSeed: 5, changesEntries: true, store: { mergesHiddenAway: true } },
   'a horizon that repair applies too early': { case: undoneAfterGrowth, store: { copiesNoHidden: true } },
 };

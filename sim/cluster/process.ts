@@ -52,6 +52,9 @@ export interface Plant {
 export const simTiming: Partial<ClusterTiming> = {
   writeDeadlineMs: 3000,
   hintAfterMs: 400,
+  debtBytesMax: 40_000,
+  debtMsMax: 20_000,
+  livesIntervalMs: 1000,
   askDeadlineMs: 500,
   steadyMarksMs: 0,
   stragglerMsMin: 20,
@@ -70,6 +73,7 @@ export const simTiming: Partial<ClusterTiming> = {
   dropIntervalMs: 900,
   dropDelayMsMax: 500,
   windowGraceMs: 5000,
+  slicedSamplesMin: 4,
   lateWritePauseMs: 200,
   lateWritePauseMsMax: 1500,
   horizonRestMs: simRestMs,

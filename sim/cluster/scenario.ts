@@ -9,6 +9,7 @@ import { seriesCount } from './data.ts';
 import { changeSomeEntry, demandInForce } from './horizon-cases.ts';
 import { deletesMax, Operator, type Site } from './operator.ts';
 import type { Plant } from './process.ts';
+import { Rollbacks } from './rollbacks.ts';
 
 export interface ScenarioOptions {
   readonly durationMs?: number;
@@ -39,6 +40,8 @@ export interface Outcome {
   readonly correctionsChecked: number;
   readonly writesCount: number;
   readonly writesFailed: number;
+  readonly debtSamplesSent: number;
+  readonly debtSamplesGivenUp: number;
   /** Pieces that nodes have committed, their samples, and pieces that have failed. */
   readonly piecesStored: number;
   readonly pieceSamples: number;
@@ -134,6 +137,8 @@ class Scenario implements Site {
     if (this.#cluster.bucket) this.#repeat(1500, () => this.#loseMoved());
     const operator = new Operator(this.#cluster, this);
     if (random.below(3) > 0) this.#repeat(1000 + random.below(3000), () => this.#isCalm || operator.act());
+    const rollbacks = new Rollbacks(this.#cluster, this);
+    if (random.below(2) === 0) this.#repeat(300, () => this.#isCalm || rollbacks.act());
     if (hasCalmStretches) this.#playCalmStretches();
     const isSplit = await world.runSettledUntil(
       () => checker.violations.length > 0 || this.#cluster.clusterIds.size > 1,
@@ -213,8 +218,9 @@ class Scenario implements Site {
     if (dice < 14) {
       const downCount = [...machines.values()].filter(({ process }) => !process).length;
       if (machine.process && (downCount < 2 || random.below(8) === 0)) {
-        this.count('crash');
-        cluster.crash(machine.name);
+        this.count(dice < 9 ? 'crash' : 'stop');
+        if (dice < 9) cluster.crash(machine.name);
+        else void cluster.stop(machine.name);
       }
     } else if (dice < 16) this.#losePower();
     else if (dice < 38) this.#restartSome();
@@ -451,6 +457,8 @@ export async function runScenario(seed: number, options: ScenarioOptions = {}): 
   const { checker, world, network } = cluster;
   const filled = (counter: keyof ClusterCounters['fill']): number =>
     cluster.processes.reduce((sum, { node }) => sum + (node?.counters().fill[counter] ?? 0), 0);
+  const owed = (counter: keyof ClusterCounters['write']): number =>
+    cluster.processes.reduce((sum, { node }) => sum + (node?.counters().write[counter] ?? 0), 0);
   return {
     seed,
     violations: checker.violations,
@@ -468,6 +476,8 @@ export async function runScenario(seed: number, options: ScenarioOptions = {}): 
     correctionsChecked: checker.correctionsChecked,
     writesCount: cluster.writesCount,
     writesFailed: cluster.writesFailed,
+    debtSamplesSent: owed('debtSamplesSent'),
+    debtSamplesGivenUp: owed('debtSamplesGivenUp'),
     piecesStored: filled('piecesStored'),
     pieceSamples: filled('pieceSamplesStored'),
     piecesFailed: filled('piecesFailed'),

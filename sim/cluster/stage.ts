@@ -9,6 +9,12 @@ import type { Plant } from './process.ts';
 /** The series that cases write. */
 export const series = 0;
 
+/** For cases in which an owner must go on lacking a write, as after an outage that is longer than debts last. */
+export const withoutDebts = (plant: Plant | undefined): Plant => ({
+  ...plant,
+  timing: { ...plant?.timing, debtBytesMax: 0 },
+});
+
 export class Stage {
   readonly cluster: SimCluster;
   /** The owners of the series' partition, and the other nodes. */

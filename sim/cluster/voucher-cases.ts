@@ -34,6 +34,8 @@ const missedWhile =
 
 /** Longer than the deadline of a write. */
 const failedMs = 4 * secondMs;
+/** Longer than debts last. */
+const givenUpMs = 30 * secondMs;
 
 /** Crashes the coordinator, which another member then removes. */
 async function removeCoordinator(stage: Stage): Promise<void> {
@@ -44,6 +46,46 @@ async function removeCoordinator(stage: Stage): Promise<void> {
 export const missedJustNow = missedWhile((stage) => stage.pass(100));
 
 export const missedEarlier = missedWhile((stage) => stage.pass(failedMs));
+
+/** The owner is away for longer than debts last. */
+export const missedAndGivenUp = missedWhile((stage) => stage.pass(givenUpMs));
+
+/** The owner is away for longer than debts last, and then misses another write. */
+export const missedWhenWrittenOff = missedWhile(async (stage) => {
+  await stage.pass(givenUpMs);
+  stage.write(stage.other(), stage.cluster.scraped(series));
+  await stage.pass(failedMs);
+});
+
+/** The coordinator is an owner, and its own disk refuses the write. That makes no debt. */
+export const missedByCoordinator: Case = async (seed, plant) => {
+  const stage = await calmStage(seed, plant);
+  const { disk } = stage.cluster.machines.get(stage.owner(0)) ?? {};
+  if (disk) disk.isFull = true;
+  stage.write(stage.owner(0), stage.cluster.scraped(series));
+  await stage.pass(secondMs);
+  if (disk) disk.isFull = false;
+  await readLarge(stage);
+  return stage.end();
+};
+
+/** The sample is deleted while it is owed. The owner hears of the delete before the coordinator reaches it again. */
+export const deletedWhileOwed: Case = async (seed, plant) => {
+  const stage = await calmStage(seed, plant);
+  const { cluster } = stage;
+  stage.cut(stage.other(), stage.owner(0));
+  const sample = cluster.scraped(series);
+  stage.write(stage.other(), sample);
+  await stage.pass(failedMs);
+  const range = { fromMs: sample.timestampMs, toMs: sample.timestampMs };
+  await stage.finish(cluster.delete([series], stage.node(stage.owner(1)), range));
+  await stage.pass(3 * secondMs);
+  cluster.network.heal();
+  await stage.pass(5 * secondMs);
+  await readLarge(stage);
+  await stage.readAtRest();
+  return stage.end();
+};
 
 export const missedAndCoordinatorDown = missedWhile(async (stage) => {
   await stage.pass(failedMs);
@@ -98,7 +140,7 @@ export const missedAndCoordinatorLeft: Case = async (seed, plant) => {
   await stage.finish(leaving.decommission(true));
   await stage.pass(10 * secondMs);
   stage.write(stage.other(), cluster.scraped(series));
-  await stage.pass(failedMs);
+  await stage.pass(givenUpMs);
   cluster.network.heal();
   await cluster.world.runSettledUntil(() => leaving.state.self?.state === 'left', 2 * minuteMs);
   await stage.pass(3 * secondMs);
@@ -195,6 +237,10 @@ export const refusedButStored: Case = async (seed, plant) => {
 export const voucherCases: Readonly<Record<string, Case>> = {
   missedJustNow,
   missedEarlier,
+  missedAndGivenUp,
+  missedWhenWrittenOff,
+  missedByCoordinator,
+  deletedWhileOwed,
   missedAndCoordinatorDown,
   missedAndCoordinatorRestarted,
   missedAndCoordinatorWiped,

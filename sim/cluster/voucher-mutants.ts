@@ -31,8 +31,14 @@ const ignoresLostStores: Decisions['haveMembersChanged'] = (before, after) =>
 
 export const voucherMutants: Readonly<Record<string, Plant & { readonly case: Case }>> = {
   'a voucher for a write that an owner has missed': {
-    case: cases.missedEarlier,
+    case: cases.missedByCoordinator,
     decisions: { isOnAllOwners: (_haveAllStored, hasCurrentGroups) => hasCurrentGroups },
+  },
+  'a voucher that ignores debts': { case: cases.missedEarlier, decisions: { heedsDebts: () => false } },
+  'a debt that is given up silently': { case: cases.missedAndGivenUp, decisions: { heedsGivenUp: () => false } },
+  'a debt that is sent after a delete': {
+    case: cases.deletedWhileOwed,
+    decisions: { owedUnder: (_takenUnder, deletesHash) => deletesHash },
   },
   'a voucher for a write that is still on its way': {
     case: cases.missedJustNow,

@@ -22,23 +22,17 @@ test('of two lives that run at once with one store, one is found behind the othe
   assert.ok(seen.note('store', life(2, 200, 250)));
 });
 
-test('what was seen is told once after each change, of stores that somebody still has, and survives', () => {
+test('the file has what was seen of stores that somebody still has, and the unchecked position', () => {
   const seen = new SeenLives(decisions);
-  assert.equal(
-    seen.takeChanged(() => true),
-    undefined,
-  );
   seen.note('kept', life(1, 0, 100));
   seen.note('gone', life(2, 0, 100));
-  const saved = seen.takeChanged((store) => store === 'kept');
-  assert.ok(saved);
+  assert.ok(seen.isChanged);
+  const saved = seen.encode((store) => store === 'kept', 7);
   seen.note('kept', life(1, 0, 100));
-  assert.equal(
-    seen.takeChanged(() => true),
-    undefined,
-  );
+  assert.ok(!seen.isChanged);
   const loaded = new SeenLives(decisions);
-  loaded.load(saved);
+  assert.equal(loaded.load(saved), 7);
   assert.ok(!loaded.note('kept', life(3, 99)));
   assert.ok(loaded.note('gone', life(3, 0)));
+  assert.equal(new SeenLives(decisions).load(loaded.encode(() => true, undefined)), undefined);
 });

@@ -5,8 +5,13 @@
 // Every message of a store has the number of its life (chosen when the process starts), the position of its WAL when that life
 // began, and the current position. A new life must begin where the last one was seen, or later. If two processes run with one
 // store, one of them is found to be behind.
+//
+// A flush, a stop and a refused write all raise the position, and could carry a restored WAL past what peers have seen. So a store
+// tells the position of its start, also after further starts, until a peer has accepted it.
+import { reportIfBug } from '../base/index.ts';
 import { decode, encode, list, struct, text, uvarint } from './codec.ts';
-import type { StoreId } from './contracts.ts';
+import type { ClusterState } from './cluster-state/index.ts';
+import type { LocalStore, StoreId } from './contracts.ts';
 import type { Decisions } from './decisions.ts';
 
 export const lifeCodec = struct({ id: uvarint, startPosition: uvarint, position: uvarint });
@@ -19,6 +24,9 @@ export interface Life {
 }
 
 const seenCodec = list(struct({ store: text, id: uvarint, position: uvarint }));
+
+/** The entry of the node's own unchecked position. 0.8.0 drops it, as it must, because that release tells later positions. */
+const uncheckedKey = '';
 
 export class SeenLives {
   readonly #seen = new Map<StoreId, { readonly id: number; readonly position: number }>();
@@ -40,19 +48,107 @@ export class SeenLives {
     return true;
   }
 
-  /** Positions that have changed since the last call, without stores that are in no entry any more; undefined if none have. */
-  takeChanged(isKept: (store: StoreId) => boolean): Uint8Array | undefined {
-    if (!this.#isChanged) return undefined;
-    this.#isChanged = false;
-    for (const store of this.#seen.keys()) if (!isKept(store)) this.#seen.delete(store);
-    return encode(
-      seenCodec,
-      [...this.#seen].map(([store, seen]) => ({ store, ...seen })),
-    );
+  get isChanged(): boolean {
+    return this.#isChanged;
   }
 
-  /** Throws a DECODE_ error. */
-  load(encoded: Uint8Array): void {
+  /** Leaves out, and forgets, the stores that are in no entry any more. */
+  encode(isKept: (store: StoreId) => boolean, uncheckedPosition: number | undefined): Uint8Array {
+    this.#isChanged = false;
+    for (const store of this.#seen.keys()) if (!isKept(store)) this.#seen.delete(store);
+    const entries = [...this.#seen].map(([store, seen]) => ({ store, ...seen }));
+    if (uncheckedPosition !== undefined) entries.push({ store: uncheckedKey, id: 0, position: uncheckedPosition });
+    return encode(seenCodec, entries);
+  }
+
+  /** Returns the unchecked position. Throws a DECODE_ error. */
+  load(encoded: Uint8Array): number | undefined {
     for (const { store, id, position } of decode(seenCodec, encoded)) this.#seen.set(store, { id, position });
+    const unchecked = this.#seen.get(uncheckedKey);
+    this.#seen.delete(uncheckedKey);
+    return unchecked?.position;
+  }
+}
+
+interface LivesHost {
+  readonly store: LocalStore;
+  readonly decisions: Decisions;
+  readonly epoch: number;
+  readonly clusterState: ClusterState;
+}
+
+/** What a node tells of its own WAL, and the file in which it keeps that and what it has seen of others. */
+export class Lives {
+  readonly #host: LivesHost;
+  readonly #seen: SeenLives;
+  #startPosition: number | undefined;
+  /** The position that the file has, or is getting. While it is set, no later one may be told. */
+  #uncheckedPosition: number | undefined;
+  #isChecked = false;
+  #hasSaveFailed = false;
+  #saved: Promise<void> = Promise.resolve();
+
+  constructor(host: LivesHost) {
+    this.#host = host;
+    this.#seen = new SeenLives(host.decisions);
+  }
+
+  async load(): Promise<void> {
+    const encoded = await this.#host.store.loadState('lives');
+    if (encoded) this.#uncheckedPosition = this.#seen.load(encoded);
+  }
+
+  /** To be called when the WAL is replayed, and before it is flushed. */
+  async begin(): Promise<void> {
+    const { store, decisions } = this.#host;
+    const startPosition = decisions.startPosition(store.recoveredPosition, this.#uncheckedPosition);
+    const isSaved = this.#uncheckedPosition === startPosition;
+    this.#uncheckedPosition = startPosition;
+    // A node also starts with a full disk.
+    if (!isSaved) await this.#save().catch(reportIfBug);
+    this.#startPosition = startPosition;
+  }
+
+  /** Undefined until `begin` has ended. */
+  get own(): Life | undefined {
+    const { epoch: id, store } = this.#host;
+    if (this.#startPosition === undefined) return undefined;
+    return { id, startPosition: this.#startPosition, position: this.#uncheckedPosition ?? store.position };
+  }
+
+  /** A peer has accepted a request with `own`. */
+  noteChecked(): void {
+    if (this.#isChecked) return;
+    this.#isChecked = true;
+    void this.#save().catch(reportIfBug);
+  }
+
+  /** See `SeenLives.note`. */
+  note(store: StoreId, life: Life): boolean {
+    return this.#seen.note(store, life);
+  }
+
+  /** A crash loses what was seen since the last call. */
+  async saveChanges(): Promise<void> {
+    if (this.#seen.isChanged || this.#hasSaveFailed) await this.#save();
+  }
+
+  /** One at a time, because an earlier save would bring the unchecked position back. */
+  #save(): Promise<void> {
+    const saved = this.#saveAfter(this.#saved);
+    this.#saved = saved.catch(reportIfBug);
+    return saved;
+  }
+
+  async #saveAfter(earlier: Promise<void>): Promise<void> {
+    await earlier;
+    const { store, clusterState } = this.#host;
+    const stores = new Set(clusterState.entries.map((entry) => entry.store));
+    const isChecked = this.#isChecked;
+    const encoded = this.#seen.encode((id) => stores.has(id), isChecked ? undefined : this.#uncheckedPosition);
+    this.#hasSaveFailed = true;
+    await store.saveState('lives', encoded);
+    this.#hasSaveFailed = false;
+    if (isChecked) this.#uncheckedPosition = undefined;
   }
 }

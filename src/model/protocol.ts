@@ -16,6 +16,8 @@ export const since = {
   defaultsFromFacts: 27,
   /** The state of rules names a group by `rule_namespace` and `rule_group`. */
   ruleGroupLabels: 27,
+  /** Members answer `compare-slices`. */
+  repairBySlices: 27,
 } as const;
 
 /** The header in which a command tells its version. */

@@ -97,6 +97,8 @@ export interface MemoryPlan {
   /** Forwarding: the caches and rounds of its worker, and the batches that wait for that worker. */
   readonly forwardBytesMax: number;
   readonly forwardWaitingBytesMax: number;
+  /** Writes that other members have missed. 0 on a single node. */
+  readonly debtBytesMax: number;
   readonly heaps: Readonly<Record<HeapRole, HeapLimits>>;
 }
 
@@ -131,6 +133,7 @@ const shares = {
   queries: 0.3,
   forward: 0.05,
   forwardWaiting: 0.005,
+  debts: 0.03,
 };
 
 /** Above this, most other parts have their full size, and memory is there for series. */
@@ -335,6 +338,7 @@ export function planMemory(
     discoveryBytesMax: discoveryShareOfHeap * scrape.maxOldGenerationSizeMb * mib,
     forwardBytesMax: part(shares.forward, 2 * gib),
     forwardWaitingBytesMax: part(shares.forwardWaiting, 256 * mib),
+    debtBytesMax: isClustered ? part(shares.debts, 4 * gib) : 0,
     heaps: {
       ingester: heap(512, 6, decoderBytes),
       front: heap(128, 6, decoderBytes),

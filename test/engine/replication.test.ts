@@ -260,6 +260,26 @@ suite('replication', () => {
     assert.equal((await world.clock.runUntil(world.storage.ingester.replayedCells())).position, recovered);
   });
 
+  test('a stop without a write raises no position, and the next start knows a stop from a kill', async () => {
+    const replication = { onLogCut: (): Promise<Uint8Array> => new Promise(() => {}) };
+    let world = await openWorld(new SimDisk(), { replication });
+    const restart = async (isStopped: boolean): Promise<{ position: number; wasKilled: boolean }> => {
+      if (isStopped) await world.clock.runUntil(world.storage.ingester.close());
+      world = await openWorld(world.disk.afterCrash(undefined), { replication });
+      const { position, wasKilled } = await world.clock.runUntil(world.storage.ingester.replayedCells());
+      return { position, wasKilled };
+    };
+    const append = async (): Promise<number> => {
+      const decoded = replicationOf(world).decode(body([sample(1, startMs)]));
+      return (await world.clock.runUntil(replicationOf(world).appendKept(decoded.writeId, decoded.groups))).position;
+    };
+    const position = await append();
+    assert.deepEqual(await restart(false), { position, wasKilled: true });
+    assert.deepEqual(await restart(true), { position, wasKilled: true });
+    await append();
+    assert.equal((await restart(true)).wasKilled, false);
+  });
+
   test('marks are saved before the WAL that implies them is removed, and after every append in it', async () => {
     const marks = new Set<number>();
     const replication = { onLogCut: async (): Promise<Uint8Array> => new Uint8Array(Float64Array.from(marks).buffer) };

@@ -15,6 +15,8 @@ import {
   checkQuestion,
   type CompareBody,
   compareQuestion,
+  compareSlicesQuestion,
+  sliceMs,
   type CopyBody,
   copyQuestion,
   countCopy,
@@ -47,6 +49,9 @@ export class RepairAnswerer {
     this.#leases = leases;
     exchange.answer(checkQuestion, async (asked) => ({ body: { findings: await this.#check(asked) } }));
     exchange.answer(compareQuestion, async (asked) => ({ body: { differing: await this.#compare(asked) } }));
+    exchange.answer(compareSlicesQuestion, async (asked) => ({
+      body: { differing: await this.#compare(asked, sliceMs) },
+    }));
     exchange.answer(copyQuestion, async (asked) => {
       await this.#take(asked);
       return { body: {} };
@@ -125,13 +130,13 @@ export class RepairAnswerer {
     if (topology.ownerTokens(scope.partition).includes(requester)) marks.confirm(scope, version, requester);
   }
 
-  async #compare({ from, body }: Asked<CompareBody>): Promise<(number[] | undefined)[]> {
+  async #compare({ from, body }: Asked<CompareBody>, slicedMs?: number): Promise<(number[] | undefined)[]> {
     this.#demandReady();
     const { asked } = body;
     if (asked.length > digestsMax) throw new TimbalaError('PEER_FAILED', `${asked.length} ranges in one request`);
     const { decisions, topology, dropsCount } = this.#state;
     if (!this.#state.canRead(body.fromMs, body.toMs)) return asked.map(() => undefined);
-    const own = await this.#digests(body);
+    const own = await this.#digests(body, slicedMs);
     return asked.map((theirs, index) => {
       const { partition } = theirs;
       // The partition is being dropped, so its digests prove nothing. The other node asks again afterwards.
@@ -149,14 +154,14 @@ export class RepairAnswerer {
   }
 
   /** This node's digests in the order of the request. Those of one range are computed together. */
-  async #digests({ fromMs, toMs, asked }: CompareBody): Promise<WindowDigest[][]> {
+  async #digests({ fromMs, toMs, asked }: CompareBody, slicedMs: number | undefined): Promise<WindowDigest[][]> {
     const [startMs, endMs] = [fromMs ?? Number.NEGATIVE_INFINITY, toMs ?? Number.POSITIVE_INFINITY];
     const digests: WindowDigest[][] = [];
     const byRange = Map.groupBy(asked.keys(), (index) => Object.values(asked[index]?.range ?? {}).join());
     for (const indexes of byRange.values()) {
       const { range = allFingerprints } = asked[indexes[0] ?? 0] ?? {};
       const partitions = ascending(indexes.map((index) => asked[index]?.partition ?? 0));
-      const found = await this.#state.store.digests({ partitions, startMs, endMs, range });
+      const found = await this.#state.store.digests({ partitions, startMs, endMs, range, sliceMs: slicedMs });
       for (const [at, index] of indexes.entries()) digests[index] = found[at] ?? [];
     }
     return digests;

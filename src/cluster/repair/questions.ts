@@ -1,4 +1,5 @@
 // The questions of repair to other nodes, and its counters.
+import { windowMs } from '../../base/index.ts';
 import type { Encoded } from '../codec.ts';
 import { defineQuestion } from '../exchange.ts';
 import {
@@ -17,6 +18,10 @@ export type CompareBody = Encoded<typeof compareRequest>;
 
 export const checkQuestion = defineQuestion('compare', 'check', checkRequest, checkReply);
 export const compareQuestion = defineQuestion('compare', 'compare', compareRequest, compareReply);
+/** The same with digests of slices in the place of windows. */
+export const compareSlicesQuestion = defineQuestion('compare', 'compare-slices', compareRequest, compareReply);
+export const sliceMs = windowMs / 16;
+
 export type CopyBody = Encoded<typeof copyRequest>;
 
 export const copyQuestion = defineQuestion('copy', 'copy', copyRequest, nothing);

@@ -18,7 +18,7 @@ import { BatchPicker } from './batch.ts';
 import { inChunks } from './chunks.ts';
 import { type RepairFailure, RepairFailures } from './failures.ts';
 import type { Leases } from './leases.ts';
-import { OwnerSession, type RepairContext, wholeSamplesMax } from './session.ts';
+import { OwnerSession, type RepairContext } from './session.ts';
 import { partMsMax, roundedDown } from './stretches.ts';
 
 const sizeGrowth = 1.25;
@@ -278,7 +278,7 @@ export class Repairer {
     const lacking = items.filter((_, index) => findings[index] === 'empty');
     const differing = items.filter((_, index) => findings[index] === 'differs');
     if (windowStartMs !== undefined) {
-      const isLarge = ({ digest }: Item): boolean => digest.samplesCount > wholeSamplesMax;
+      const isLarge = ({ digest }: Item): boolean => session.looksCloserAt(digest.samplesCount);
       await this.#send(session, [...lacking, ...differing.filter((item) => !isLarge(item))], fromMs);
       await this.#sendDiffering(session, differing.filter(isLarge), fromMs);
       return;
@@ -326,7 +326,7 @@ export class Repairer {
     // Whole partitions are searched together, and divided when it is known which times must be read.
     const chunks = isWhole ? [byPartition(items)] : inChunks(byPartition(items));
     await this.#inChunks(session, chunks, fromMs, (extent, reason) =>
-      isWhole ? session.pushDiffering(extent, reason) : session.pushRanges(extent.partitions, extent.startMs, reason),
+      isWhole ? session.pushDiffering(extent, reason) : session.pushCells(extent.partitions, extent.startMs, reason),
     );
   }
 

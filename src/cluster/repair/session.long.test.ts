@@ -120,6 +120,17 @@ test('of a large cell only the ranges of fingerprints that differ are sent', asy
   assert.equal(readings.atOnce, 1, 'what is large is not read many times at once');
 });
 
+test('of a cell in which the owner has a gap, only that slice of time is sent', async () => {
+  const { owners, a, b } = await pair();
+  const samples = Array.from({ length: 160 }, (_, index) => sampleAt(0, 3, (index * windowMs) / 160));
+  a.hold(samples);
+  b.hold(samples.filter((_, index) => index < 52 || index > 55));
+  const partitions = Uint32Array.of(partitionOf(0));
+  assert.deepEqual(await owners.settled(a.session('b').pushCells(partitions, 3 * windowMs, 'repair')), [...partitions]);
+  assert.equal(b.store.disk.samples.size, 160);
+  assert.equal(a.context.counters.repairSamplesSent, 10);
+});
+
 test('a question holds a bounded number of digests; answers to its pieces are put together', async () => {
   const { owners, a, b } = await pair();
   const windows = Array.from({ length: 9_000 }, (_, window) => window);

@@ -1,9 +1,16 @@
 // The asking side of repair with one owner. All answers that it uses come from one store under one topology. A confirmation
 // then proves that the owner has synced everything that this node had when the comparison began: either the digests were equal,
 // or all that may have differed was sent.
-import type { Digest, Extent, FingerprintRange, WindowDigest } from '../../model/index.ts';
+import {
+  type Digest,
+  type DigestedExtent,
+  type Extent,
+  type FingerprintRange,
+  since,
+  type WindowDigest,
+} from '../../model/index.ts';
 import { reportIfBug, TimbalaError, windowMs } from '../../base/index.ts';
-import { allFingerprints, digestsMax, type NodeName } from '../contracts.ts';
+import { allFingerprints, digestsMax, type NodeName, windowStartOf } from '../contracts.ts';
 import { type OwnerToken, ownerToken } from '../decisions.ts';
 import type { Answer, Exchange, Question, SentSamples } from '../exchange.ts';
 import type { CopyReason, Finding } from '../messages.ts';
@@ -12,10 +19,18 @@ import type { ClusterTiming } from '../timing.ts';
 import type { CellDigests } from './cell-digests.ts';
 import { inChunks } from './chunks.ts';
 import type { Pacer } from './pacer.ts';
-import { checkQuestion, compareQuestion, copyQuestion, countCopy, type RepairCounters } from './questions.ts';
+import {
+  checkQuestion,
+  compareQuestion,
+  compareSlicesQuestion,
+  copyQuestion,
+  countCopy,
+  type RepairCounters,
+  sliceMs,
+} from './questions.ts';
 import { cutOf, endOfTimeMs } from './stretches.ts';
 
-/** Cells with up to this much are sent whole. Of larger ones only the ranges that differ. */
+/** A larger cell that differs at all times is compared by ranges of fingerprints before it is sent. */
 export const wholeSamplesMax = 65_536;
 const splitsCount = 16;
 /** Of one comparison: about half a mebibyte. */
@@ -57,14 +72,14 @@ function split({ first, last }: FingerprintRange): FingerprintRange[] {
   }));
 }
 
-/** Windows by their partitions, as extents. Consecutive windows with the same partitions become one. */
-function runsOf(partitionsOf: ReadonlyMap<number, readonly number[]>): Omit<Extent, 'range'>[] {
+/** Windows or slices by their partitions, as extents. Consecutive ones with the same partitions become one. */
+function runsOf(partitionsOf: ReadonlyMap<number, readonly number[]>, widthMs: number): Omit<Extent, 'range'>[] {
   const runs: { partitions: Uint32Array; startMs: number; endMs: number }[] = [];
   for (const [startMs, sorted] of [...partitionsOf].sort(([a], [b]) => a - b)) {
     const partitions = Uint32Array.from(sorted);
     const last = runs.at(-1);
-    if (last?.endMs === startMs && String(last.partitions) === String(partitions)) last.endMs += windowMs;
-    else runs.push({ partitions, startMs, endMs: startMs + windowMs });
+    if (last?.endMs === startMs && String(last.partitions) === String(partitions)) last.endMs += widthMs;
+    else runs.push({ partitions, startMs, endMs: startMs + widthMs });
   }
   return runs;
 }
@@ -214,11 +229,13 @@ export class OwnerSession {
   }
 
   /**
-   * Reads all samples of an extent on both nodes. Sends only windows that differ, and of large cells only ranges of fingerprints that
+   * Reads all samples of an extent on both nodes. Sends only windows that differ, and of large or recent cells only the parts that
    * differ. Resolves as `pushDiffering`.
    */
   async pushWindows(extent: Extent, reason: CopyReason): Promise<readonly number[]> {
     const { state, counters } = this.#context;
+    // An older window that differs is usually one that the owner lacks altogether.
+    const recentMs = windowStartOf(state.clock.nowMs()) - windowMs;
     const own = await this.#digests(extent);
     const differing = await this.#compare(extent, [{ range: extent.range, digests: own }]);
     const whole = new Map<number, number[]>();
@@ -235,17 +252,58 @@ export class OwnerSession {
         const samplesCount = counts.get(windowStartMs) ?? 0;
         // What only the owner has can't be sent from here.
         if (samplesCount === 0) continue;
-        const group = samplesCount > wholeSamplesMax ? large : whole;
+        const isLarge = windowStartMs >= recentMs ? this.looksCloserAt(samplesCount) : samplesCount > wholeSamplesMax;
+        const group = isLarge ? large : whole;
         group.set(windowStartMs, [...(group.get(windowStartMs) ?? []), partition]);
       }
     }
-    for (const run of runsOf(whole)) await this.push({ ...run, range: extent.range }, reason);
+    for (const run of runsOf(whole, windowMs)) await this.push({ ...run, range: extent.range }, reason);
     const refused = new Set<number>();
     for (const [startMs, partitions] of large) {
-      const left = await this.pushRanges(Uint32Array.from(partitions), startMs, reason);
+      const left = await this.pushCells(Uint32Array.from(partitions), startMs, reason);
       for (const partition of partitions) if (!left.includes(partition)) refused.add(partition);
     }
     return compared.filter((partition) => !refused.has(partition));
+  }
+
+  get #hasSlices(): boolean {
+    return this.#context.state.clusterState.protocolVersion >= since.repairBySlices;
+  }
+
+  /** Whether a cell of this size that differs is worth `pushCells`. */
+  looksCloserAt(samplesCount: number): boolean {
+    return this.#hasSlices ? samplesCount >= this.#context.timing.slicedSamplesMin : samplesCount > wholeSamplesMax;
+  }
+
+  /**
+   * Sends the slices of time that differ in one window, so that an outage costs about what it has missed. Resolves as `pushDiffering`.
+   */
+  async pushCells(partitions: Uint32Array, startMs: number, reason: CopyReason): Promise<readonly number[]> {
+    if (!this.#hasSlices) return this.pushRanges(partitions, startMs, reason);
+    const range = allFingerprints;
+    const window = { partitions, startMs, endMs: startMs + windowMs };
+    const own = await this.#digests({ ...window, range, sliceMs });
+    const differing = await this.#compare(window, [{ range, digests: own }], compareSlicesQuestion);
+    const bySlice = new Map<number, number[]>();
+    const sliced: number[] = [];
+    const byRanges: number[] = [];
+    for (const [index, partition] of partitions.entries()) {
+      const [held = [], slices] = [own[index], differing[index]];
+      if (!slices) continue;
+      // What only the owner has can't be sent from here.
+      const due = held.filter(({ windowStartMs }) => slices.includes(windowStartMs));
+      const dueCount = due.reduce((sum, { samplesCount }) => sum + samplesCount, 0);
+      if (due.length === held.length && dueCount > wholeSamplesMax) {
+        byRanges.push(partition);
+        continue;
+      }
+      sliced.push(partition);
+      for (const { windowStartMs } of due)
+        bySlice.set(windowStartMs, [...(bySlice.get(windowStartMs) ?? []), partition]);
+    }
+    for (const run of runsOf(bySlice, sliceMs)) await this.push({ ...run, range }, reason);
+    if (byRanges.length === 0) return sliced;
+    return [...sliced, ...(await this.pushRanges(Uint32Array.from(byRanges), startMs, reason))];
   }
 
   /** Sends the ranges of fingerprints that differ in one window. Resolves as `pushDiffering`. */
@@ -270,6 +328,7 @@ export class OwnerSession {
   async #compare(
     { partitions, startMs, endMs }: Omit<Extent, 'range'>,
     ranges: readonly RangeDigests[],
+    question = compareQuestion,
   ): Promise<readonly (readonly number[] | undefined)[]> {
     const asked = ranges.flatMap(({ range, digests }) =>
       Array.from(partitions, (partition, index) => ({ partition, range, digests: digests[index] ?? [] })),
@@ -278,13 +337,13 @@ export class OwnerSession {
     const toMs = Number.isFinite(endMs) ? endMs : undefined;
     const differing: (readonly number[] | undefined)[] = [];
     for (const some of inQuestions(asked)) {
-      differing.push(...(await this.#ask(compareQuestion, { fromMs, toMs, asked: some })).body.differing);
+      differing.push(...(await this.#ask(question, { fromMs, toMs, asked: some })).body.differing);
     }
     return differing;
   }
 
   /** This node's digests, without windows past retention, which no node compares. */
-  async #digests(extent: Extent): Promise<WindowDigest[][]> {
+  async #digests(extent: DigestedExtent): Promise<WindowDigest[][]> {
     const { state } = this.#context;
     const digests = await state.store.digests(extent);
     return digests.map((windows) => windows.filter(({ windowStartMs }) => state.isCompared(windowStartMs)));

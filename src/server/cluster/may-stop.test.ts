@@ -38,3 +38,14 @@ test('a node is needed while it can read a time that another member cannot', () 
   assert.equal(mayStop(statusOf([week], [day])), true, 'it has nothing to give');
   assert.equal(mayStop(statusOf([day], [])), true);
 });
+
+test('a node is needed while it sends a member that has just been away what it has missed', () => {
+  const statusOf = (isAwaited: boolean): ClusterStatusPage => {
+    const report = { missed: { creditors: [{ name: 'b', samplesCount: 5, isAwaited }] } };
+    const members = [true, false].map((isSelf) => ({ state: 'active', presence: 'here', isSelf, report }));
+    return { members, tolerance: { level: 'full' } } as unknown as ClusterStatusPage;
+  };
+  assert.equal(mayStop(statusOf(true)), false);
+  assert.match(String(whyNeededByPeers(statusOf(true))), /^This node is still sending b /);
+  assert.equal(mayStop(statusOf(false)), true, 'an owner that is only busy delays no restart');
+});

@@ -19,9 +19,12 @@ export function mayStop(status: ClusterStatusPage): boolean {
   return tolerance?.level === 'full' && whyNeededByPeers(status) === undefined;
 }
 
-/** A sentence if another member has a time that it can't read, and this one can. */
+/** A sentence if this node is sending another what it has missed, or can read a time that another can't. */
 export function whyNeededByPeers({ members }: ClusterStatusPage): string | undefined {
-  const own = members.find(({ isSelf }) => isSelf)?.report?.unreadable ?? [];
+  const { unreadable: own = [], missed } = members.find(({ isSelf }) => isSelf)?.report ?? {};
+  const awaited = missed?.creditors.flatMap(({ name, isAwaited }) => (isAwaited ? name : [])) ?? [];
+  if (awaited.length > 0)
+    return `This node is still sending ${awaited.join(' and ')} what was missed there. Try again within a minute.`;
   const needy = members.filter(
     ({ isSelf, report }) => !isSelf && report?.unreadable?.some((window) => !own.some((each) => liesIn(window, each))),
   );

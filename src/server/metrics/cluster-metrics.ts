@@ -23,6 +23,7 @@ export interface ClusterCollected {
   readonly links: readonly LinkState[];
   /** Undefined if the gossip worker did not answer. */
   readonly gossip: GossipStatus | undefined;
+  readonly debtBytes: number | undefined;
   readonly appendWaitingBytes: number;
   readonly appendsRefusedCount: number;
 }
@@ -34,6 +35,8 @@ const writeHelps: Helps<ClusterCounters['write']> = {
   unavailable: 'Client writes that got 503 because too few nodes stored them in time.',
   hintsSent: 'Writes sent to another member as hints, because an owner was down or slow.',
   hintsRefused: 'Hints that this node refused because it was busy.',
+  debtSamplesSent: 'Samples that an owner had missed, and that this node has sent it afterwards.',
+  debtSamplesGivenUp: 'Samples that an owner has missed, and that this node has left to repair.',
 };
 
 const readHelps: Helps<ClusterCounters['read']> = {
@@ -162,6 +165,11 @@ export function clusterFamilies(collected: ClusterCollected): MetricFamily[] {
       'Fault tolerance as this node sees it. 2: the cluster survives the loss of one node. 1: a loss ' +
         'could stall writes, or copies are missing. 0: it cannot lose a node.',
       tolerance && toleranceValues[tolerance.level],
+    ),
+    single(
+      'timbala_cluster_debt_bytes',
+      'Memory of the writes that owners have missed, and that this node keeps for them.',
+      collected.debtBytes,
     ),
     ...(status ? statusFamilies(status) : []),
     ...(counters ? protocolFamilies(counters) : []),

@@ -65,6 +65,7 @@ export class Replay {
   #progressDueMs = 0;
   #lostRowsCount = 0;
   #lastSequence = 0;
+  #isCutShort = false;
   readonly #damage: DamageReport[] = [];
 
   constructor(options: ReplayOptions) {
@@ -80,6 +81,11 @@ export class Replay {
   /** The sequence number of the last frame found; 0 if there was none. */
   get lastSequence(): number {
     return this.#lastSequence;
+  }
+
+  /** Whether the last frame is not an end frame, because the last run was killed. */
+  get isCutShort(): boolean {
+    return this.#isCutShort;
   }
 
   async run(): Promise<ReplayReport> {
@@ -119,7 +125,9 @@ export class Replay {
     try {
       for (const frames of batchesOf(reader)) {
         await this.#replayBatch(frames);
-        this.#lastSequence = present(frames.at(-1), 'frame').sequence;
+        const last = present(frames.at(-1), 'frame');
+        this.#lastSequence = last.sequence;
+        this.#isCutShort = last.type !== frameTypes.end;
         if (clock.monotonicMs() - sliceStartMs < sliceMs) continue;
         this.#logProgress(this.#sizeBytes + reader.readBytes);
         await sleep(clock, 0);

@@ -232,10 +232,11 @@ export class LogWriter {
     return durable;
   }
 
-  /** Closes the generation with an end frame. Resolves when all its frames are durable. */
+  /** Closes the generation, with an end frame unless it is empty. Resolves when all its frames are durable. */
   endGeneration(): Promise<void> {
     if (!this.#segment) return Promise.resolve();
-    this.append(frameTypes.end, new Uint8Array(0));
+    // An end frame alone would raise the position of a WAL that was restored from a snapshot, before any peer has checked it.
+    if (this.generationBytes > segmentHeaderBytes) this.append(frameTypes.end, new Uint8Array(0));
     const durable = this.commit();
     this.#finishSegment();
     return durable;

@@ -6,6 +6,7 @@
 // All samples behind an answer are on disk, because peers take a digest as proof that they are stored.
 import { kib, present, windowMs } from '../../base/index.ts';
 import {
+  type DigestedExtent,
   type Digest,
   type Extent,
   type FingerprintRange,
@@ -44,14 +45,14 @@ export class CellReader {
   }
 
   /** For each partition, the digests of all windows that have samples, ascending. Throws STORAGE_REPLAYING, PART_CORRUPT, LOG_FAILED. */
-  async digests(extent: Extent): Promise<WindowDigest[][]> {
+  async digests(extent: DigestedExtent): Promise<WindowDigest[][]> {
     const byPartition = new Map(Array.from(extent.partitions, (partition) => [partition, new WindowDigests()]));
     const samples = new SampleBuffer();
     for await (const batch of this.#series(extent)) {
       for (const series of batch) {
         series.read(samples);
         const found = present(byPartition.get(partitionOf(series.fingerprint)), 'a partition that was asked for');
-        for (const { windowStartMs, from, to } of cutAtWindows(samples)) {
+        for (const { windowStartMs, from, to } of cutEvery(extent.sliceMs ?? windowMs, samples)) {
           found.add(windowStartMs, to - from, this.#reader.digestOf(series.fingerprint, samples, from, to));
         }
       }
@@ -163,14 +164,14 @@ function isWithin(fingerprint: Uint8Array, { first, last }: FingerprintRange): b
   return first <= bits && bits <= last;
 }
 
-function* cutAtWindows({
-  timestampsMs,
-  count,
-}: SampleBuffer): Generator<{ windowStartMs: number; from: number; to: number }> {
+function* cutEvery(
+  widthMs: number,
+  { timestampsMs, count }: SampleBuffer,
+): Generator<{ windowStartMs: number; from: number; to: number }> {
   for (let from = 0; from < count;) {
-    const windowStartMs = Math.floor((timestampsMs[from] as number) / windowMs) * windowMs;
+    const windowStartMs = Math.floor((timestampsMs[from] as number) / widthMs) * widthMs;
     let to = from + 1;
-    while (to < count && (timestampsMs[to] as number) < windowStartMs + windowMs) to++;
+    while (to < count && (timestampsMs[to] as number) < windowStartMs + widthMs) to++;
     yield { windowStartMs, from, to };
     from = to;
   }

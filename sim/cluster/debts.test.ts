@@ -1,0 +1,89 @@
+// What coordinators keep for an owner that has missed writes, and what the status says about it. voucher-mutants.ts has the planted bugs.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { minuteMs, secondMs } from '../../src/base/index.ts';
+import type { Assessment, ClusterTiming, NodeName } from '../../src/cluster/index.ts';
+import { series, Stage } from './stage.ts';
+
+/** Each member has one sample, because an empty one would be filled at its start. Seed 1 has no wrong clock, which would end the window. */
+async function threeMembers(timing: Partial<ClusterTiming> = {}): Promise<Stage> {
+  const stage = await Stage.set(1, { timing }, 3);
+  await writeSome(stage, 1);
+  return stage;
+}
+
+async function writeSome(stage: Stage, count: number): Promise<void> {
+  for (let each = 0; each < count; each++) {
+    stage.write('n0', stage.cluster.scraped(series));
+    await stage.pass(50);
+  }
+  await stage.pass(4 * secondMs);
+}
+
+async function restart(stage: Stage, name: NodeName, meanwhile?: () => Promise<void>): Promise<void> {
+  await stage.finish(stage.cluster.stop(name));
+  await meanwhile?.();
+  stage.cluster.start(name, stage.owners);
+  await stage.pass(6 * secondMs);
+}
+
+const heldCounts = ({ cluster }: Stage): number[] =>
+  Array.from(cluster.machines.values(), ({ disk }) => disk.samples.size);
+
+function assessmentAt(stage: Stage, name: NodeName): Promise<Assessment> {
+  const node = stage.node(name);
+  return stage.finish(node.hearMembers().then(() => node.assessment(node.status())));
+}
+
+test('a member that has restarted gets what it has missed, without repair', async () => {
+  const stage = await threeMembers();
+  await restart(stage, 'n1', () => writeSome(stage, 40));
+  assert.deepEqual(heldCounts(stage), [41, 41, 41]);
+  const { write, repair } = stage.node('n0').counters();
+  assert.deepEqual([write.debtSamplesSent, write.debtSamplesGivenUp, repair.repairSamplesSent], [40, 0, 0]);
+  assert.equal((await assessmentAt(stage, 'n2')).health.level, 'ok');
+  assert.deepEqual(stage.end(), []);
+});
+
+test('debts to a dead member stay within their limit, and the status says until when copies are lacking', async () => {
+  const debtBytesMax = 10_000;
+  const stage = await threeMembers({ debtBytesMax });
+  await restart(stage, 'n1', async () => {
+    for (let turn = 0; turn < 4; turn++) {
+      await writeSome(stage, 10);
+      assert.ok(stage.node('n0').writer.debts.sizeBytes <= debtBytesMax);
+    }
+  });
+  assert.deepEqual(heldCounts(stage), [41, 1, 41]);
+  await restart(stage, 'n0');
+  const { health, events, tolerance } = await assessmentAt(stage, 'n0');
+  assert.match(health.text, /some recent samples have only two copies/);
+  assert.match(
+    `${events[0]?.what} ${events[0]?.doing}`,
+    /^n1 has missed writes.* third copies from \d\d:\d\d UTC on, in /,
+  );
+  assert.equal(tolerance.level, 'full');
+
+  await stage.pass(11 * minuteMs);
+  assert.deepEqual(heldCounts(stage), [41, 41, 41]);
+  assert.equal((await assessmentAt(stage, 'n0')).health.level, 'ok');
+  stage.end();
+});
+
+test('debts delay a stop only for a while after their owner was away', async () => {
+  const stage = await threeMembers({ debtMsMax: 10 * minuteMs });
+  const creditors = (): unknown[] => stage.node('n0').writer.debts.creditors;
+  stage.cluster.crash('n1');
+  await writeSome(stage, 3);
+  // A silent member only counts as slow. One that replays its WAL says so.
+  stage.cluster.replaysFirst = true;
+  Object.assign(stage.cluster.machines.get('n1')?.disk ?? {}, { loadMs: 3 * secondMs });
+  stage.cluster.start('n1', stage.owners);
+  Object.assign(stage.cluster.machines.get('n1')?.process?.store ?? {}, { isBusy: true });
+  await stage.pass(20 * secondMs);
+  assert.deepEqual(creditors(), [{ name: 'n1', samplesCount: 3, isAwaited: true }]);
+  assert.match(String((await assessmentAt(stage, 'n2')).events[0]?.what), /^n1 has missed 3 recent samples/);
+  await stage.pass(minuteMs);
+  assert.deepEqual(creditors(), [{ name: 'n1', samplesCount: 3, isAwaited: false }]);
+  stage.end();
+});
