@@ -141,7 +141,11 @@ async function benchClusterQueries(
         await store.flush();
         await store.quiet();
       }
-      if (names.test(nameOf(stage))) rows.push(...(await queryRows(nameOf(stage), options.rounds, started)));
+      if (!names.test(nameOf(stage))) continue;
+      const before = new Map(stores.map(({ name, store }) => [name, store.cpuSeconds()]));
+      rows.push(...(await queryRows(nameOf(stage), options.rounds, started)));
+      const figures = new Map(stores.map(({ name, store }) => [name, store.cpuSeconds() - (before.get(name) ?? 0)]));
+      rows.push({ what: `${nameOf(stage)}: CPU time of all these queries`, unit: 's', figures });
     }
     return rows;
   });

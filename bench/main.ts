@@ -31,11 +31,12 @@ import { benchPartCheck } from './part-check.ts';
 import type { Peer } from './peer.ts';
 import { machine, ratioTable, type Row } from './report.ts';
 import { benchRewrites } from './rewrites.ts';
+import { benchRolling } from './rolling.ts';
 import { benchRules } from './rules.ts';
 import type { BenchOptions } from './run.ts';
 import { benchScrape } from './scrape.ts';
 import { benchStorage } from './storage.ts';
-import { findStores } from './stores.ts';
+import { findStores, storesByKey } from './stores.ts';
 import { benchTakeover } from './takeover.ts';
 import { targetsTable } from './targets.ts';
 import { benchTenants, tenantServers } from './tenants.ts';
@@ -50,6 +51,7 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape
        npm run bench -- day [--scenario=large] [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- restart [--node-option=OPTION]… [options]
+       npm run bench -- rolling [--scenario='three|five|long|killed'] [options]
        npm run bench -- memory [--memory=SIZE,…] [--scale=FACTOR] [--label-length=N]
        npm run bench -- inputs [--scenario=PATTERN] [--rounds=N]
        npm run bench -- placement
@@ -60,6 +62,7 @@ docs/benchmarks.md describes those that compare with other systems. The others s
   memory                     that a small node keeps its limit and every sample in a flood of new series
   placement                  how evenly the members share the partitions
   rewrites                   the CPU time of flushes and merges
+  rolling                    the copies that restarts leave lacking, and what repair sends for them
   wide --scenario=W3         the reads and bytes of the rules of kube-prometheus on one, three and eight members
 options:
   --prometheus=PROGRAM       a Prometheus 3 (default: prometheus on PATH)
@@ -68,6 +71,7 @@ options:
   --vminsert=PROGRAM         of VictoriaMetrics' cluster, as are --vmstorage and --vmselect (default: by name on PATH)
   --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too
   --twice                    measures this version twice, to show how much it differs from itself
+  --key                      of cluster: compares members that have a key with members that have none
   --only=NAME[,NAME]         timbala, prometheus, victoriametrics, mimir, thanos
   --scenario=PATTERN         of ingest, query, scrape, discovery, histograms, years, cluster, wide, backup and fill: those
                              whose name matches this regular expression, such as 'second load', 'head' or 'Q4'; backup has
@@ -97,6 +101,7 @@ const { values: flags, positionals } = parseArgs({
     vmstorage: { type: 'string', default: 'vmstorage' },
     vmselect: { type: 'string', default: 'vmselect' },
     before: { type: 'string' },
+    key: { type: 'boolean', default: false },
     twice: { type: 'boolean', default: false },
     only: { type: 'string', default: '' },
     scenario: { type: 'string', default: '' },
@@ -170,7 +175,7 @@ const ofClusters: Readonly<
   },
   async cluster(options) {
     const { vminsert, vmstorage, vmselect } = flags;
-    const stores = findStores({ vminsert, vmstorage, vmselect }, before);
+    const stores = flags.key ? storesByKey : findStores({ vminsert, vmstorage, vmselect }, before);
     const rows = await benchCluster(options, stores, new RegExp(flags.scenario, 'i'));
     return { servers: stores.map(({ name }) => name), rows };
   },
@@ -193,6 +198,10 @@ const ofClusters: Readonly<
   restart: async (options) => ({
     servers: versionNames,
     rows: await benchRestart(options, versions, flags['node-option']),
+  }),
+  rolling: async (options) => ({
+    servers: versionNames,
+    rows: await benchRolling(options, versions, new RegExp(flags.scenario, 'i')),
   }),
   access: async (options) => ({
     servers: accessColumns,

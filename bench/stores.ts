@@ -1,6 +1,7 @@
 // What the benchmarks of clusters compare: a cluster of this repository's nodes, and VictoriaMetrics' cluster with as many storage
 // nodes. Both keep three copies of each sample. All processes run on this machine.
-import { mkdirSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { secondMs } from '../src/base/index.ts';
@@ -107,9 +108,13 @@ export class StoreKind {
   }
 }
 
-const timbalaCluster = (name: string, checkout?: string): StoreKind =>
+const timbalaCluster = (name: string, checkout?: string, hasKey = false): StoreKind =>
   new StoreKind(name, async (directory, nodesCount) => {
-    const cluster = await LocalCluster.start({ directory, nodesCount, checkout });
+    const keyFile = join(directory, 'key');
+    writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 });
+    // Clients stay anonymous, so that only the protection of the peer port differs.
+    const extraArguments = hasKey ? [`--key-file=${keyFile}`, '--allow-anonymous=admin'] : [];
+    const cluster = await LocalCluster.start({ directory, nodesCount, checkout, extraArguments });
     const urls = cluster.nodes.map(({ url }) => url);
     return {
       processes: cluster.nodes.map(({ process }) => process),
@@ -123,6 +128,9 @@ const timbalaCluster = (name: string, checkout?: string): StoreKind =>
         ),
     };
   });
+
+/** For `--key`: the same cluster with a key, and without one. */
+export const storesByKey = [timbalaCluster('key', undefined, true), timbalaCluster('timbala')];
 
 const loopback = async (): Promise<string> => await freeAddress();
 

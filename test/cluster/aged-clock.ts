@@ -8,7 +8,7 @@ import { minuteMs, present, secondMs, windowMs } from '../../src/base/index.ts';
 const leapMs = 69 * minuteMs;
 
 export class AgedClock {
-  readonly #shiftMs: number;
+  #shiftMs: number;
   #file: string | undefined;
 
   /** `windowAgeMs`: how much of the current window has passed at `nowMs()`. Repair does not compare its copies yet. */
@@ -31,8 +31,14 @@ export class AgedClock {
 
   /** To be called when all members are active. It first gives them time to learn that of each other, and to make their inquiries. */
   async leap(): Promise<void> {
-    const file = present(this.#file, 'a clock file');
     await sleep(5 * secondMs);
+    await this.advance(0);
+  }
+
+  /** Sets the clocks of all nodes ahead, and waits until they have noticed. */
+  async advance(byMs: number): Promise<void> {
+    const file = present(this.#file, 'a clock file');
+    this.#shiftMs += byMs;
     writeFileSync(`${file}.new`, `${this.#shiftMs}`);
     renameSync(`${file}.new`, file);
     await sleep(secondMs);
