@@ -52,7 +52,9 @@ compile_peer() {
 install_for_gate() {
   # Prometheus's test scripts for PromQL are in its Go module.
   install_from_debian go golang-go ca-certificates
-  go mod download "github.com/prometheus/prometheus@$prometheus_version"
+  # A Go that is too old to compile the module unpacks it all the same, and then fails.
+  local module=github.com/prometheus/prometheus@$prometheus_version
+  go mod download "$module" || [ -d "$(go env GOMODCACHE)/$module/promql" ]
   install_from_debian prometheus prometheus
   install_from_debian chromium chromium
   export TIMBALA_TEST_REQUIRE_PROMQL_SCRIPTS=1 TIMBALA_TEST_REQUIRE_PROMETHEUS=1 TIMBALA_TEST_REQUIRE_CHROMIUM=1
