@@ -15,11 +15,10 @@ import { send, sendBody } from './load/sender.ts';
 import { seriesPerTarget } from './load/target.ts';
 import { metricOf, post } from './node-calls.ts';
 import { benchQueries, pathOf, timedRequest } from './query.ts';
-import { progress, type Row } from './report.ts';
+import { figure, progress, type Row } from './report.ts';
 import { type BenchOptions, Measurements, scaled, scrapeIntervalMs, type Version } from './run.ts';
 
 const seriesCount = 8000;
-const requestsPerSecond = 10;
 const awayMs = 5 * secondMs;
 const outageMs = 20 * minuteMs;
 const lackingAfterMs = 20 * secondMs;
@@ -34,12 +33,14 @@ class Site {
   readonly clock: AgedClock;
   readonly #history: readonly LoadBody[];
   readonly #bodies: Iterator<LoadBody>;
+  readonly #requestsPerSecond: number;
   readonly #startMs: number;
   readonly #samplesPerMs: number;
   #samplesCount = 0;
   #turn = 0;
 
-  constructor(cluster: LocalCluster, clock: AgedClock, { seed, scale }: BenchOptions) {
+  constructor(cluster: LocalCluster, clock: AgedClock, { seed, scale }: BenchOptions, requestsPerSecond: number) {
+    this.#requestsPerSecond = requestsPerSecond;
     this.cluster = cluster;
     this.clock = clock;
     const targetsCount = scaled(seriesCount / seriesPerTarget, scale);
@@ -98,7 +99,7 @@ class Site {
     const over = new AbortController();
     const working = work().finally(() => over.abort());
     const writing = async (): Promise<void> => {
-      while (!over.signal.aborted) await Promise.all([this.catchUp(), sleep(secondMs / requestsPerSecond)]);
+      while (!over.signal.aborted) await Promise.all([this.catchUp(), sleep(secondMs / this.#requestsPerSecond)]);
     };
     await Promise.all([working, writing()]);
   }
@@ -148,6 +149,8 @@ class Site {
 
 interface Scenario {
   readonly nodesCount: number;
+  readonly requestsPerSecond?: number;
+  /** Members with little memory have too little for the panels. */
   readonly extraArguments?: readonly string[];
   readonly play: (site: Site) => Promise<void>;
 }
@@ -167,6 +170,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
   'a long outage': {
     nodesCount: 3,
     extraArguments: ['--memory=512MiB'],
+    requestsPerSecond: 1,
     async play(site) {
       await site.stop(site.node(0));
       await site.clock.advance(outageMs);
@@ -187,7 +191,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
 
 async function measure(
   site: Site,
-  { play }: Scenario,
+  { play, extraArguments }: Scenario,
   add: (what: string, unit: string, value: number) => void,
 ): Promise<void> {
   const { cluster, clock } = site;
@@ -196,12 +200,13 @@ async function measure(
   // As on members that have run for hours.
   for (const url of urls) await post(url, '/internal/flush');
   await site.catchUp();
-  const panelsBefore = await site.panelsCpuSeconds();
+  const panelsBefore = extraArguments ? undefined : await site.panelsCpuSeconds();
   await site.underLoad(async () => {
     await play(site);
     await sleep(lackingAfterMs);
   });
-  add('three panels, CPU time ÷ before', '×', (await site.panelsCpuSeconds()) / panelsBefore);
+  if (panelsBefore !== undefined)
+    add('three panels, CPU time ÷ before', '×', (await site.panelsCpuSeconds()) / panelsBefore);
   // The members store their own metrics, which go to the next window from now on.
   const endMs = windowStartOf(clock.nowMs()) + windowMs;
   await clock.advance(endMs - clock.nowMs());
@@ -230,9 +235,11 @@ export async function benchRolling(options: BenchOptions, versions: readonly Ver
       const cluster = await LocalCluster.start({ ...scenario, directory, checkout, environment });
       try {
         await clock.leap();
-        await measure(new Site(cluster, clock, options), scenario, (what, unit, value) =>
-          into.add(`${title}: ${what}`, unit, name, value),
-        );
+        const site = new Site(cluster, clock, options, scenario.requestsPerSecond ?? 10);
+        await measure(site, scenario, (what, unit, value) => {
+          progress(`rolling: ${what}: ${figure(value)} ${unit}`);
+          into.add(`${title}: ${what}`, unit, name, value);
+        });
       } finally {
         await cluster.kill();
         removeDirectory(directory);
