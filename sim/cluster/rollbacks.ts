@@ -5,10 +5,15 @@ import type { SimCluster } from './cluster.ts';
 import type { ModelDisk } from './model-disk.ts';
 import type { Site } from './operator.ts';
 
-const topologyOf = ({ states }: ModelDisk): string | undefined => {
+function clusterStateOf({ states }: ModelDisk): ClusterState | undefined {
   const record = states.get('record');
-  return record && ClusterState.decode(record).topologyHash;
-};
+  return record && ClusterState.decode(record);
+}
+
+const topologyOf = (disk: ModelDisk): string | undefined => clusterStateOf(disk)?.topologyHash;
+
+/** One of two members answers reads while the other is away, so nobody could tell it of its rollback. */
+const hasThreeMembers = (disk: ModelDisk): boolean => (clusterStateOf(disk)?.actives.length ?? 0) >= 3;
 
 /** Whether the owner of a disk has saved that it has seen more of the store than the snapshot has. */
 function wouldNotice({ states }: ModelDisk, { storeId, position }: ModelDisk): boolean {
@@ -39,7 +44,11 @@ export class Rollbacks {
       return;
     }
     const others = [...cluster.machines.values()].filter((other) => other !== machine);
-    if (others.length < 2 || !cluster.mayLoseStore(name) || !others.every((other) => wouldNotice(other.disk, snapshot)))
+    if (
+      !hasThreeMembers(snapshot) ||
+      !cluster.mayLoseStore(name) ||
+      !others.every((other) => wouldNotice(other.disk, snapshot))
+    )
       return;
     this.#site.count('rollback');
     this.#snapshots.delete(name);
