@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { testMember } from '../../test/fixtures/cluster/member.ts';
+import { ClusterState } from './cluster-state/index.ts';
+import type { LocalStore } from './contracts.ts';
 import { decisions } from './decisions.ts';
-import { SeenLives } from './lives.ts';
+import { Lives, SeenLives } from './lives.ts';
 
 const life = (id: number, startPosition: number, position = startPosition) => ({ id, startPosition, position });
 
@@ -22,17 +26,49 @@ test('of two lives that run at once with one store, one is found behind the othe
   assert.ok(seen.note('store', life(2, 200, 250)));
 });
 
-test('the file has what was seen of stores that somebody still has, and the unchecked position', () => {
+test('the file has what was seen of stores that somebody still has, and the bounds of what peers are told', () => {
   const seen = new SeenLives(decisions);
   seen.note('kept', life(1, 0, 100));
   seen.note('gone', life(2, 0, 100));
   assert.ok(seen.isChanged);
-  const saved = seen.encode((store) => store === 'kept', 7);
+  const bounds = new Map([
+    ['', 7],
+    ['b', Number.MAX_SAFE_INTEGER],
+  ]);
+  const saved = seen.encode((store) => store === 'kept', bounds);
   seen.note('kept', life(1, 0, 100));
   assert.ok(!seen.isChanged);
   const loaded = new SeenLives(decisions);
-  assert.equal(loaded.load(saved), 7);
+  assert.deepEqual(loaded.load(saved), bounds);
   assert.ok(!loaded.note('kept', life(3, 99)));
   assert.ok(loaded.note('gone', life(3, 0)));
-  assert.equal(new SeenLives(decisions).load(loaded.encode(() => true, undefined)), undefined);
+});
+
+test('a peer is told the position of an earlier start until it has checked that itself', async () => {
+  let file: Uint8Array | undefined;
+  const start = async (position: number): Promise<Lives> => {
+    const store = {
+      recoveredPosition: position,
+      position: position + 5,
+      loadState: async () => file,
+      saveState: async (_name: string, bytes: Uint8Array) => void (file = bytes),
+    } as unknown as LocalStore;
+    const otherMembers = ['old', 'new'].map((name) => testMember(name));
+    const lives = new Lives({ store, decisions, epoch: position, clusterState: ClusterState.empty('c'), otherMembers });
+    await lives.load();
+    await lives.begin();
+    return lives;
+  };
+  const checkedBy = async (lives: Lives, peer: string): Promise<void> => {
+    lives.noteChecked(peer);
+    await setImmediate();
+  };
+  const first = await start(10);
+  await checkedBy(first, 'new');
+  assert.deepEqual([first.toldTo('old'), first.toldTo('new')], [life(10, 10), life(10, 10, 15)]);
+  const second = await start(20);
+  assert.deepEqual([second.toldTo('old'), second.toldTo('new')], [life(20, 10), life(20, 20)]);
+  await checkedBy(second, 'old');
+  await checkedBy(second, 'new');
+  assert.deepEqual((await start(30)).toldTo('old'), life(30, 30));
 });

@@ -7,11 +7,12 @@
 // store, one of them is found to be behind.
 //
 // A flush, a stop and a refused write all raise the position, and could carry a restored WAL past what peers have seen. So a store
-// tells the position of its start, also after further starts, until a peer has accepted it.
+// tells each peer the position of its start, also after further starts, until that peer has accepted it. The word of one peer would
+// not do, because it may have joined later, or have been away.
 import { reportIfBug } from '../base/index.ts';
 import { decode, encode, list, struct, text, uvarint } from './codec.ts';
-import type { ClusterState } from './cluster-state/index.ts';
-import type { LocalStore, StoreId } from './contracts.ts';
+import type { ClusterState, Member } from './cluster-state/index.ts';
+import type { LocalStore, NodeName, StoreId } from './contracts.ts';
 import type { Decisions } from './decisions.ts';
 
 export const lifeCodec = struct({ id: uvarint, startPosition: uvarint, position: uvarint });
@@ -25,8 +26,14 @@ export interface Life {
 
 const seenCodec = list(struct({ store: text, id: uvarint, position: uvarint }));
 
-/** The entry of the node's own unchecked position. 0.8.0 drops it, as it must, because that release tells later positions. */
-const uncheckedKey = '';
+/** Begins the keys of a node's own entries. 0.8.0 drops them, as it must, because that release tells later positions. */
+const boundMark = '?';
+/** The name that stands for all peers without a bound of their own. */
+const anyPeer = '';
+const unbounded = Number.MAX_SAFE_INTEGER;
+
+/** The latest position that each peer may be told. */
+type Bounds = ReadonlyMap<NodeName, number>;
 
 export class SeenLives {
   readonly #seen = new Map<StoreId, { readonly id: number; readonly position: number }>();
@@ -53,20 +60,22 @@ export class SeenLives {
   }
 
   /** Leaves out, and forgets, the stores that are in no entry any more. */
-  encode(isKept: (store: StoreId) => boolean, uncheckedPosition: number | undefined): Uint8Array {
+  encode(isKept: (store: StoreId) => boolean, bounds: Bounds): Uint8Array {
     this.#isChanged = false;
     for (const store of this.#seen.keys()) if (!isKept(store)) this.#seen.delete(store);
     const entries = [...this.#seen].map(([store, seen]) => ({ store, ...seen }));
-    if (uncheckedPosition !== undefined) entries.push({ store: uncheckedKey, id: 0, position: uncheckedPosition });
+    for (const [name, position] of bounds) entries.push({ store: boundMark + name, id: 0, position });
     return encode(seenCodec, entries);
   }
 
-  /** Returns the unchecked position. Throws a DECODE_ error. */
-  load(encoded: Uint8Array): number | undefined {
-    for (const { store, id, position } of decode(seenCodec, encoded)) this.#seen.set(store, { id, position });
-    const unchecked = this.#seen.get(uncheckedKey);
-    this.#seen.delete(uncheckedKey);
-    return unchecked?.position;
+  /** Throws a DECODE_ error. */
+  load(encoded: Uint8Array): Bounds {
+    const bounds = new Map<NodeName, number>();
+    for (const { store, id, position } of decode(seenCodec, encoded)) {
+      if (store.startsWith(boundMark)) bounds.set(store.slice(boundMark.length), position);
+      else this.#seen.set(store, { id, position });
+    }
+    return bounds;
   }
 }
 
@@ -75,16 +84,18 @@ interface LivesHost {
   readonly decisions: Decisions;
   readonly epoch: number;
   readonly clusterState: ClusterState;
+  readonly otherMembers: readonly Member[];
 }
 
 /** What a node tells of its own WAL, and the file in which it keeps that and what it has seen of others. */
 export class Lives {
   readonly #host: LivesHost;
   readonly #seen: SeenLives;
-  #startPosition: number | undefined;
-  /** The position that the file has, or is getting. While it is set, no later one may be told. */
-  #uncheckedPosition: number | undefined;
-  #isChecked = false;
+  /** The bounds that the file has, or is getting. */
+  #bounds: Bounds = new Map();
+  /** Peers that have accepted the position of this life. Their bounds end when that is saved. */
+  readonly #checkers = new Set<NodeName>();
+  #hasBegun = false;
   #hasSaveFailed = false;
   #saved: Promise<void> = Promise.resolve();
 
@@ -95,32 +106,38 @@ export class Lives {
 
   async load(): Promise<void> {
     const encoded = await this.#host.store.loadState('lives');
-    if (encoded) this.#uncheckedPosition = this.#seen.load(encoded);
+    if (encoded) this.#bounds = this.#seen.load(encoded);
   }
 
   /** To be called when the WAL is replayed, and before it is flushed. */
   async begin(): Promise<void> {
     const { store, decisions } = this.#host;
-    const startPosition = decisions.startPosition(store.recoveredPosition, this.#uncheckedPosition);
-    const isSaved = this.#uncheckedPosition === startPosition;
-    this.#uncheckedPosition = startPosition;
+    const names = [anyPeer, ...this.#bounds.keys()];
+    this.#bounds = new Map(
+      names.map((name) => [name, decisions.startPosition(store.recoveredPosition, this.#boundOf(name))]),
+    );
     // A node also starts with a full disk.
-    if (!isSaved) await this.#save().catch(reportIfBug);
-    this.#startPosition = startPosition;
+    await this.#save().catch(reportIfBug);
+    this.#hasBegun = true;
+  }
+
+  #boundOf(peer: NodeName): number {
+    return this.#bounds.get(peer) ?? this.#bounds.get(anyPeer) ?? unbounded;
   }
 
   /** Undefined until `begin` has ended. */
-  get own(): Life | undefined {
+  toldTo(peer: NodeName): Life | undefined {
+    if (!this.#hasBegun) return undefined;
     const { epoch: id, store } = this.#host;
-    if (this.#startPosition === undefined) return undefined;
-    return { id, startPosition: this.#startPosition, position: this.#uncheckedPosition ?? store.position };
+    const bound = this.#boundOf(peer);
+    return { id, startPosition: Math.min(store.recoveredPosition, bound), position: Math.min(store.position, bound) };
   }
 
-  /** A peer has accepted a request with `own`. */
-  noteChecked(): void {
-    if (this.#isChecked) return;
-    this.#isChecked = true;
-    void this.#save().catch(reportIfBug);
+  /** The peer has accepted a request with what `toldTo` gave. */
+  noteChecked(peer: NodeName): void {
+    if (this.#checkers.has(peer)) return;
+    this.#checkers.add(peer);
+    if (this.#boundOf(peer) !== unbounded) void this.#save().catch(reportIfBug);
   }
 
   /** See `SeenLives.note`. */
@@ -133,7 +150,7 @@ export class Lives {
     if (this.#seen.isChanged || this.#hasSaveFailed) await this.#save();
   }
 
-  /** One at a time, because an earlier save would bring the unchecked position back. */
+  /** One at a time, because an earlier save would bring bounds back. */
   #save(): Promise<void> {
     const saved = this.#saveAfter(this.#saved);
     this.#saved = saved.catch(reportIfBug);
@@ -142,13 +159,16 @@ export class Lives {
 
   async #saveAfter(earlier: Promise<void>): Promise<void> {
     await earlier;
-    const { store, clusterState } = this.#host;
+    const { store, clusterState, otherMembers } = this.#host;
     const stores = new Set(clusterState.entries.map((entry) => entry.store));
-    const isChecked = this.#isChecked;
-    const encoded = this.#seen.encode((id) => stores.has(id), isChecked ? undefined : this.#uncheckedPosition);
+    const bounds = new Map(this.#bounds);
+    for (const name of this.#checkers) bounds.set(name, unbounded);
+    if (this.#checkers.size > 0 && otherMembers.every(({ name }) => this.#checkers.has(name))) bounds.clear();
+    const encoded = this.#seen.encode((id) => stores.has(id), bounds);
     this.#hasSaveFailed = true;
     await store.saveState('lives', encoded);
     this.#hasSaveFailed = false;
-    if (isChecked) this.#uncheckedPosition = undefined;
+    // Before `begin` has ended, it may have set other bounds meanwhile.
+    if (this.#hasBegun) this.#bounds = bounds;
   }
 }
