@@ -92,7 +92,8 @@ async function searchedTexts(
 }
 
 function readTerms(parameters: Parameters): SearchTerms {
-  if (parameters.all('search_expr')[0]) throw new ApiError('bad_data', 'search_expr is not supported; use search[]');
+  if (parameters.names().has('search_expr'))
+    throw new ApiError('bad_data', 'search_expr is not supported; use search[]');
   const terms = parameters.all('search[]');
   if (terms.length > termsMax) {
     throw new ApiError('bad_data', `too many search[] terms: got ${terms.length}, maximum is ${termsMax}`);

@@ -35,7 +35,7 @@ test('a writer makes its folder with its first object, and parents only if it is
   assert.deepEqual([await keysOf(objects), existsSync(url)], [[], false]);
   await objects.put('key', bytesOf('x'));
   assert.deepEqual(readdirSync(url), ['key']);
-  const made = await openObjectStore(nested, 'write');
+  const made = await openObjectStore(nested, 'create');
   await made.put('key', bytesOf('x'));
   removeDirectory(url);
   await assert.rejects(made.put('key', bytesOf('x')), { code: 'OBJECTS_MISSING' });

@@ -95,7 +95,8 @@ const withDelete = (clusterState: ClusterState): ClusterState => clusterState.wi
 
 test('a write that meets a delete in progress comes after it, on the coordinator too', async () => {
   const { owners, a, write } = await stage(['a', 'b', 'c']);
-  await owners.settled(owners.get('b').state.change(withDelete));
+  // Both, or the other one might acknowledge the write before the coordinator hears of the delete.
+  for (const name of ['b', 'c']) await owners.settled(owners.get(name).state.change(withDelete));
   await write();
   await owners.world.runSettledUntil(() => false, a.context.timing.writeDeadlineMs);
   for (const name of ['a', 'b', 'c']) assert.equal(owners.get(name).store.visible.length, 1, name);

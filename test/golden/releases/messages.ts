@@ -162,6 +162,8 @@ const ofProtocols: Readonly<Record<string, Example>> = {
     backlog: { dueCount: 3, doneCount: 4, leftMs: 5000 },
     fill: undefined,
     unreadable: undefined,
+    hindrance: undefined,
+    missed: undefined,
     vitals: {
       version: '1.2.3',
       webUrl: 'http://a:9080',
