@@ -35,7 +35,7 @@ test('objects that have the corrected values are taken over, and members send no
 });
 
 test('members send only the partition that was corrected after the move', async () => {
-  const takeover = await stageOfTakeover(2, afterSettling);
+  const takeover = await stageOfTakeover(3, afterSettling);
   takeover.move();
   await takeover.correct();
   await takeover.settle();

@@ -17,6 +17,7 @@ import {
   ownVersions,
   type PeerOpening,
 } from '../../wire/index.ts';
+import { protocol } from '../../model/index.ts';
 import type { PeerFrame } from '../contracts.ts';
 import { classLimits } from './classes.ts';
 import {
@@ -106,7 +107,8 @@ suite('hostile peers', () => {
 
   test('get the reason in a closing frame', async () => {
     const closingsOf = async (...pieces: Uint8Array[]) => (await send(...pieces)).closings;
-    assert.deepEqual(await closingsOf(openingOf({ versionMin: 2, versionMax: 3 })), ['PEER_VERSION']);
+    const ahead = { versionMin: protocol.own + 1, versionMax: protocol.own + 2 };
+    assert.deepEqual(await closingsOf(openingOf(ahead)), ['PEER_VERSION']);
     assert.deepEqual(await closingsOf(openingOf({ connectionClass: 9 })), ['PEER_VERSION']);
     assert.deepEqual(await closingsOf(openingOf({ to: 'c' })), ['PEER_WRONG_NODE']);
     assert.deepEqual(await closingsOf(opening, opening), ['PEER_FRAME_CORRUPT']);
