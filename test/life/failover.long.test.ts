@@ -56,7 +56,7 @@ scenario('a pod that is down is replaced during a rolling restart', ['a stop wit
   await cluster.until(20);
   cluster.listPods(['new']);
   for (const [index, member] of [scraper, ...cluster.othersThan(scraper)].entries()) {
-    await cluster.until(26 + 9 * index);
+    await cluster.until(26 + 7 * index);
     await member.stop();
     await cluster.start(member);
   }

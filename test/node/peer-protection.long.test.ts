@@ -127,6 +127,7 @@ test('a member that the others refuse does not count as healthy', async (t) => {
   given[2] = { ...ofNew, 'peer-tls-ca': join(directory, 'old-ca.crt') };
   await cluster.startAgain(2);
   await until(async () => /--peer-tls-cert/.test(await textOf(cluster.at(2), '/-/ready')), 'it names its certificate');
-  assert.equal(await textOf(cluster.at(0), '/-/may-stop'), 'no\n');
+  // An answer is given again for a second.
+  await until(async () => (await textOf(cluster.at(0), '/-/may-stop')) === 'no\n', 'no member may stop');
   assert.notEqual((await clusterStatusOf(cluster.at(0))).health?.level, 'ok');
 });

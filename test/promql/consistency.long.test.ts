@@ -148,7 +148,9 @@ for (const { of, load, generatorFor } of subjects) {
       const range = { text, startMs, endMs: startMs + 10 * minuteMs * random.below(8), stepMs };
       const ask = (engine: PromqlEngine, others?: Others): Promise<QueryResult | undefined> =>
         answer(() => engine.rangeQuery(range, queryable, new LimitedQueryControl(), others), text);
-      const told = (result: QueryResult | undefined) => result && { ...result, stats: undefined };
+      // Warnings come in the order in which they arise, and that differs between the ways.
+      const told = (result: QueryResult | undefined) =>
+        result && { ...result, stats: undefined, warnings: result.warnings.toSorted(), infos: result.infos.toSorted() };
       const expected = await ask(whole);
       const found = [await ask(inStretches), await ask(sharing, othersOf(range, queryable, random))];
       for (const each of found) assert.deepEqual(told(each), told(expected), `${text} from ${startMs} by ${stepMs}`);
