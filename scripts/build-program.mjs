@@ -51,7 +51,7 @@ function removeOldest() {
   for (const directory of newestFirst.slice(keptCount)) rmSync(directory, { recursive: true, force: true });
 }
 
-/** Returns the directory of the bundle. Where it can't be built, stderr says why, and the result is undefined. */
+/** Returns the directory of the bundle. Where it can't be built, stderr says why, and the result is undefined. A missing package ends the process. */
 export function buildProgram() {
   const directory = join(output, `program-${stampOfSources()}`);
   if (existsSync(directory)) return directory;
@@ -61,6 +61,14 @@ export function buildProgram() {
   } catch (error) {
     // Another process may have been faster.
     if (existsSync(directory)) return directory;
+    // The sources would not run either, and end with a stack trace.
+    const [, lacking] = /Could not resolve "([^.][^"]*)"/.exec(error.message) ?? [];
+    if (lacking) {
+      console.error(
+        `PACKAGE_MISSING: this checkout needs the package ${lacking}, which is not installed; run \`npm ci\``,
+      );
+      process.exit(1);
+    }
     const remedy = 'Timbala runs its sources, which takes more memory; run `npm ci` as a user who may write to build/';
     console.error(`PROGRAM_NOT_BUILT: ${error.message}. ${remedy}`);
     return undefined;

@@ -76,3 +76,9 @@ test('without a bundler, a checkout runs its sources and says so', async (contex
   assert.match(stderr, /PROGRAM_NOT_BUILT: .*esbuild/);
   assert.deepEqual(built(), ['compile-cache']);
 });
+
+test('a checkout that was updated without `npm ci` names the package that it lacks', async (context) => {
+  const { write, run } = checkout(context);
+  write('src/server/some/first-role.ts', `export { start } from 'a-new-package';`);
+  await assert.rejects(run(), { code: 1, stderr: /\nPACKAGE_MISSING: .* a-new-package, .*run `npm ci`\n$/ });
+});
