@@ -4,3 +4,10 @@ export const seriesFields = { references: 1, sample: 2, histogram: 3, exemplar: 
 export const sampleFields = { value: 1, timestamp: 2, start: 3 } as const;
 export const exemplarFields = { references: 1, value: 2, timestamp: 3 } as const;
 export const metadataFields = { type: 1, help: 3, unit: 4 } as const;
+export const histogramFields = { count: 1, floatCount: 2, sum: 3, timestamp: 15 } as const;
+
+/** The fields of a request and of a series that have another number in version 1.0. Samples and histograms themselves are alike in both. */
+export const fieldsOfVersion = {
+  1: { series: 1, histogram: 4 },
+  2: { series: requestFields.series, histogram: seriesFields.histogram },
+} as const;

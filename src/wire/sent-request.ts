@@ -5,17 +5,11 @@ import { Labels } from '../model/index.ts';
 import type { WriteVersion } from '../wasm/index.ts';
 import { FieldReader } from './field-reader.ts';
 import { writeBytes } from './field-writer.ts';
-import { requestFields, seriesFields } from './remote-write-fields.ts';
+import { fieldsOfVersion, histogramFields, requestFields, sampleFields, seriesFields } from './remote-write-fields.ts';
 import { encodeLabelFields } from './write-request-builder.ts';
 
-const fieldsOf = {
-  1: { series: 1, histogram: 4 },
-  2: { series: requestFields.series, histogram: seriesFields.histogram },
-} as const;
 /** Both versions have these numbers. */
 const [labelsField, sampleField] = [seriesFields.references, seriesFields.sample];
-const sampleParts = { value: 1, time: 2 };
-const histogramParts = { count: 1, floatCount: 2, sum: 3, time: 15 };
 /** The field of a value, with the bits of a stale marker. */
 const staleValue = '\x09\x02\0\0\0\0\0\xf0\x7f';
 
@@ -34,7 +28,7 @@ export function* seriesIn(
   const symbols: string[] = [];
   for (const request = FieldReader.of(message); request.next();) {
     if (version === 2 && request.field === requestFields.symbol) symbols.push(utf8Text(request.bytes()));
-    else if (request.field !== fieldsOf[version].series) onOther(request);
+    else if (request.field !== fieldsOfVersion[version].series) onOther(request);
     else {
       const fields = request.message();
       yield { labels: labelsIn(fields.again(), version, symbols), fields };
@@ -59,7 +53,7 @@ export function visitSamples(
   visit: (timeMs: number, value: number | string) => void,
 ): void {
   for (const series = fields.again(); series.next();) {
-    const isHistogram = series.field === fieldsOf[version].histogram;
+    const isHistogram = series.field === fieldsOfVersion[version].histogram;
     if (!isHistogram && series.field !== sampleField) {
       series.skip();
       continue;
@@ -68,10 +62,11 @@ export function visitSamples(
     const whole = sample.again();
     let [timeMs, value, count] = [0, 0, 0];
     while (sample.next()) {
-      if (sample.field === (isHistogram ? histogramParts.time : sampleParts.time)) timeMs = Number(sample.integer());
-      else if (sample.field === (isHistogram ? histogramParts.sum : sampleParts.value)) value = sample.double();
-      else if (isHistogram && sample.field === histogramParts.count) count = sample.unsigned();
-      else if (isHistogram && sample.field === histogramParts.floatCount) count = sample.double();
+      if (sample.field === (isHistogram ? histogramFields.timestamp : sampleFields.timestamp))
+        timeMs = Number(sample.integer());
+      else if (sample.field === (isHistogram ? histogramFields.sum : sampleFields.value)) value = sample.double();
+      else if (isHistogram && sample.field === histogramFields.count) count = sample.unsigned();
+      else if (isHistogram && sample.field === histogramFields.floatCount) count = sample.double();
       else sample.skip();
     }
     if (Number.isNaN(value) && (isHistogram || whole.rawText().startsWith(staleValue))) continue;
@@ -118,7 +113,7 @@ function encode(items: readonly Item[], version: WriteVersion): Uint8Array {
       writeBytes(series, labelsField, references.view());
     }
     for (const { field, bytes } of own) writeBytes(labels ? series : rest, field, bytes);
-    if (labels) writeBytes(rest, fieldsOf[version].series, series.view());
+    if (labels) writeBytes(rest, fieldsOfVersion[version].series, series.view());
   }
   symbols.bytes(rest.view());
   return symbols.view();
