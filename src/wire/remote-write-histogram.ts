@@ -2,19 +2,19 @@
 import { ByteWriter } from '../base/index.ts';
 import type { Buckets, NativeHistogram } from '../model/index.ts';
 import { tagOf, writeBytes, writeDouble, writeInteger, writeZigzag } from './field-writer.ts';
+import { histogramFields } from './remote-write-fields.ts';
 
 // Numbers of the fields. Integer and float counts have separate fields.
 const fields = {
-  sum: 3,
+  ...histogramFields,
   schema: 4,
   zeroThreshold: 5,
   resetHint: 14,
-  timestamp: 15,
   customBounds: 16,
   start: 17,
 };
-const integerFields = { count: 1, zeroCount: 6 };
-const floatFields = { count: 2, zeroCount: 7 };
+const integerFields = { count: histogramFields.count, zeroCount: 6 };
+const floatFields = { count: histogramFields.floatCount, zeroCount: 7 };
 const negativeFields = { spans: 8, deltas: 9, counts: 10 };
 const positiveFields = { spans: 11, deltas: 12, counts: 13 };
 const spanFields = { offset: 1, length: 2 };
