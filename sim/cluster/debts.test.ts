@@ -1,8 +1,10 @@
 // What coordinators keep for an owner that has missed writes, and what the status says about it. voucher-mutants.ts has the planted bugs.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { minuteMs, secondMs } from '../../src/base/index.ts';
-import type { Assessment, ClusterTiming, NodeName } from '../../src/cluster/index.ts';
+import { mib, minuteMs, secondMs, TimbalaError } from '../../src/base/index.ts';
+import type { Assessment, ClusterTiming, NodeName, PeerLinks } from '../../src/cluster/index.ts';
+import { mayStop } from '../../src/server/index.ts';
+import type { Plant } from './process.ts';
 import { series, Stage } from './stage.ts';
 
 /** Each member has one sample, because an empty one would be filled at its start. Seed 1 has no wrong clock, which would end the window. */
@@ -85,5 +87,45 @@ test('debts delay a stop only for a while after their owner was away', async () 
   assert.match(String((await assessmentAt(stage, 'n2')).events[0]?.what), /^n1 has missed 3 recent samples/);
   await stage.pass(minuteMs);
   assert.deepEqual(creditors(), [{ name: 'n1', samplesCount: 3, isAwaited: false }]);
+  stage.end();
+});
+
+test('a member that stops with debts tells the others that copies are lacking', async () => {
+  const stage = await threeMembers();
+  stage.cluster.crash('n1');
+  await writeSome(stage, 3);
+  await restart(stage, 'n0');
+  stage.cluster.start('n1', stage.owners);
+  await stage.pass(6 * secondMs);
+  assert.deepEqual(heldCounts(stage), [4, 1, 4]);
+  assert.match((await assessmentAt(stage, 'n1')).health.text, /only two copies/);
+  stage.end();
+});
+
+test('may-stop passes within 70 s of a restart, while that owner refuses a hundredth of the writes', async () => {
+  let writesCount = 0;
+  const links: Plant['links'] = (usual, process) => {
+    const request: PeerLinks['request'] = async (to, frame, ...rest) => {
+      const isRefused = to === 'n1' && frame.kind === 'write' && ++writesCount % 100 === 0;
+      if (isRefused) throw new TimbalaError('PEER_BUSY', `n1 refuses ${process.endpoint.name}`);
+      return usual.request(to, frame, ...rest);
+    };
+    return Object.assign(Object.create(usual) as PeerLinks, { request });
+  };
+  const stage = await Stage.set(1, { links, timing: { debtBytesMax: mib } }, 3);
+  await writeSome(stage, 1);
+  stage.cluster.replaysFirst = true;
+  await restart(stage, 'n1', () => writeSome(stage, 40));
+  const node = stage.node('n0');
+  const answers: boolean[] = [];
+  for (let second = 6; second < 80; second++) {
+    for (let each = 0; each < 20; each++) {
+      stage.write('n0', stage.cluster.scraped(series));
+      await stage.pass(50);
+    }
+    answers.push(mayStop(await stage.finish(node.assessment(node.status()))));
+  }
+  assert.ok(writesCount > 1000 && node.counters().write.debtSamplesSent > 50);
+  assert.ok(answers.slice(70 - 6).every(Boolean), answers.join());
   stage.end();
 });

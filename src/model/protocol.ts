@@ -18,6 +18,8 @@ export const since = {
   ruleGroupLabels: 27,
   /** Members answer `compare-slices`. */
   repairBySlices: 27,
+  /** Members answer `shortfalls`. */
+  toldShortfalls: 27,
 } as const;
 
 /** The header in which a command tells its version. */

@@ -7,7 +7,7 @@ export type {
   RetentionPreview,
   ShownHiding,
 } from '../api/index.ts';
-export { whyNeededByPeers } from './cluster/may-stop.ts';
+export { mayStop, whyNeededByPeers } from './cluster/may-stop.ts';
 export type { ClusterStatusPage } from './cluster/status.ts';
 export { type NodeConfig, parseConfig } from './config.ts';
 export { planMemory } from './memory-plan.ts';

@@ -27,11 +27,22 @@ function setBack(data: string, snapshot: string): void {
   cpSync(snapshot, data, { recursive: true });
 }
 
-test('a directory that was set back becomes a new store, and is made up for', async () => {
+/** Runs a member while its peers are frozen, until it has flushed its replayed WAL. */
+async function runAlone(node: LocalNode, peers: readonly LocalNode[], end: 'stop' | 'kill'): Promise<void> {
+  for (const peer of peers) process.kill(peer.process.pid, 'SIGSTOP');
+  const flushesCount = (): number => node.process.logTail(1e6).split('generation-flushed').length;
+  const before = flushesCount();
+  await node.spawn();
+  assert.ok(await until(healMs, () => flushesCount() > before), 'it flushes its WAL');
+  await node[end]();
+  for (const peer of peers) process.kill(peer.process.pid, 'SIGCONT');
+}
+
+async function setBackAndHeal(ends: readonly ('stop' | 'kill')[]): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'timbala-set-back-'));
   const cluster = await LocalCluster.start({ directory, nodesCount: 3 });
   try {
-    const [a, b] = cluster.nodes as [LocalNode, LocalNode];
+    const [a, b, c] = cluster.nodes as [LocalNode, LocalNode, LocalNode];
     const data = join(b.directory, 'data');
     const snapshot = join(directory, 'snapshot');
     const { store } = (await b.status()) ?? {};
@@ -42,6 +53,7 @@ test('a directory that was set back becomes a new store, and is made up for', as
     await sleep(settleMs);
     await b.stop();
     setBack(data, snapshot);
+    for (const end of ends) await runAlone(b, [a, c], end);
     await b.spawn();
     assert.ok(await until(healMs, () => !b.isRunning), 'it ends when its peers tell that they have seen more');
     await b.spawn();
@@ -56,4 +68,8 @@ test('a directory that was set back becomes a new store, and is made up for', as
     await cluster.kill();
     rmSync(directory, { recursive: true });
   }
-});
+}
+
+test('a directory that was set back becomes a new store, and is made up for', () => setBackAndHeal([]));
+
+test('so it does after a kill and a stop before it has reached a peer', () => setBackAndHeal(['kill', 'stop']));

@@ -1,1 +1,2 @@
 export { type WriteCounters, Writer } from './write.ts';
+export { shortfallsCodec } from './shortfalls.ts';

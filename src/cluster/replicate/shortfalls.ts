@@ -1,7 +1,11 @@
 // Which owners lack acknowledged samples that only repair will bring, and until when. It is for the status; no decision depends on it.
-// Members take over what they hear from each other, so that a restart forgets nothing that another member knows.
-import { windowMs } from '../../base/index.ts';
+// A member tells the others before it stops, and reads their reports at its start, so that a restart forgets nothing.
+import { reportIfBug, windowMs } from '../../base/index.ts';
+import { since } from '../../model/index.ts';
+import { list, struct, text, uvarint } from '../codec.ts';
 import { type NodeName, type StoreId, windowStartOf } from '../contracts.ts';
+import { defineQuestion, type Exchange } from '../exchange.ts';
+import { nothing } from '../messages.ts';
 import type { NodeState } from '../node-state.ts';
 import type { ClusterTiming } from '../timing.ts';
 
@@ -11,25 +15,49 @@ export interface Shortfall {
   readonly untilMs: number;
 }
 
+export const shortfallsCodec = list(struct({ name: text, untilMs: uvarint }));
+
+/** A stop waits for it, and one of the members is usually away. */
+const tellDeadlineMs = 500;
+
+const question = defineQuestion('hello', 'shortfalls', shortfallsCodec, nothing);
+
 export class Shortfalls {
   readonly #state: NodeState;
-  readonly #graceMs: number;
+  readonly #exchange: Exchange;
+  readonly #timing: ClusterTiming;
   /** By store, because one that replaces it is filled at once. */
   readonly #untilMs = new Map<StoreId, number>();
   #killedUntilMs = 0;
 
-  constructor(state: NodeState, { windowGraceMs }: ClusterTiming) {
+  constructor(state: NodeState, exchange: Exchange, timing: ClusterTiming) {
     this.#state = state;
-    this.#graceMs = windowGraceMs;
+    this.#exchange = exchange;
+    this.#timing = timing;
+    exchange.answer(question, async ({ body }) => {
+      this.noteHeard(body);
+      return { body: {} };
+    });
   }
 
   noteMissed(store: StoreId, newestMs: number): void {
     this.#note(store, this.#repairMs(newestMs));
   }
 
-  noteHeard({ name, untilMs }: Shortfall): void {
-    const member = this.#state.clusterState.member(name);
-    if (member) this.#note(member.store, untilMs);
+  noteHeard(shortfalls: readonly Shortfall[]): void {
+    for (const { name, untilMs } of shortfalls) {
+      const member = this.#state.clusterState.member(name);
+      if (member) this.#note(member.store, untilMs);
+    }
+  }
+
+  /** Tells the members that respond. Takes at most `tellDeadlineMs`, and never rejects. */
+  async tellOthers(): Promise<void> {
+    const { clusterState, otherMembers } = this.#state;
+    const { current } = this;
+    if (current.length === 0 || clusterState.protocolVersion < since.toldShortfalls) return;
+    const tell = (to: NodeName) => this.#exchange.ask(to, question, current, tellDeadlineMs).catch(reportIfBug);
+    await Promise.all(otherMembers.map(({ name }) => tell(name)));
   }
 
   /** The last process has taken along its debts, and the writes that their last owner had not stored yet. */
@@ -54,6 +82,6 @@ export class Shortfalls {
   }
 
   #repairMs(timestampMs: number): number {
-    return windowStartOf(timestampMs) + windowMs + this.#graceMs;
+    return windowStartOf(timestampMs) + windowMs + this.#timing.windowGraceMs;
   }
 }

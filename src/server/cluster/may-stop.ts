@@ -1,6 +1,7 @@
 // Whether a node may be stopped now, for rolling restarts. It is a check and no lock: two nodes that ask at the same time
 // both get a yes.
 import { secondMs } from '../../base/index.ts';
+import type { MemberHealth } from '../../cluster/index.ts';
 import { liesIn } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { ClusterStatusPage } from './status.ts';
@@ -8,8 +9,12 @@ import type { ClusterStatusPage } from './status.ts';
 /** Anyone may ask, and each new answer asks all members. */
 const reusedMs = secondMs;
 
-/** `status`: of the node that would stop. */
-export function mayStop(status: ClusterStatusPage): boolean {
+/** Of the node that would stop. */
+interface StopStatus extends Pick<ClusterStatusPage, 'tolerance' | 'hindrance'> {
+  readonly members: readonly MemberHealth[];
+}
+
+export function mayStop(status: StopStatus): boolean {
   const { members, tolerance, hindrance } = status;
   const present = members.filter(({ state }) => state !== 'left' && state !== 'removed');
   const self = present.find(({ isSelf }) => isSelf);
@@ -20,7 +25,7 @@ export function mayStop(status: ClusterStatusPage): boolean {
 }
 
 /** A sentence if this node is sending another what it has missed, or can read a time that another can't. */
-export function whyNeededByPeers({ members }: ClusterStatusPage): string | undefined {
+export function whyNeededByPeers({ members }: StopStatus): string | undefined {
   const { unreadable: own = [], missed } = members.find(({ isSelf }) => isSelf)?.report ?? {};
   const awaited = missed?.creditors.flatMap(({ name, isAwaited }) => (isAwaited ? name : [])) ?? [];
   if (awaited.length > 0)

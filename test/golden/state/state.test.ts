@@ -1,8 +1,8 @@
-// The state files that version 0.3.0 has added, as it first wrote them.
+// State files, as the release that has added them first wrote them.
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { nameOfStore } from '../../../src/cluster/index.ts';
+import { decisions, nameOfStore, SeenLives } from '../../../src/cluster/index.ts';
 import type { Log } from '../../../src/ports/index.ts';
 import { parseConfig } from '../../../src/server/config.ts';
 import { logRetentionChange } from '../../../src/server/storage/retention-log.ts';
@@ -24,4 +24,14 @@ test('the last --retention is known', () => {
   const log: Log = { debug: info, info, warn: info, error: info, child: () => log };
   logRetentionChange(parseConfig({ retention: '1y' }, 'box'), loadDisk(folder), log);
   assert.deepEqual(previous, ['5y,500GB']);
+});
+
+test('the positions that peers have not checked are read apart from what was seen of others', () => {
+  const entries = ['0273310764', '013f000a', '023f6200ffffffffffffff0f'];
+  const content = Buffer.from(`03${entries.join('')}`, 'hex');
+  const seen = new SeenLives(decisions);
+  const bounds = seen.load(content);
+  assert.deepEqual(Object.fromEntries(bounds), { '': 10, b: Number.MAX_SAFE_INTEGER });
+  assert.equal(seen.note('s1', { id: 8, startPosition: 99, position: 99 }), false);
+  assert.deepEqual(Buffer.from(seen.encode(() => true, bounds)), content);
 });
