@@ -92,7 +92,7 @@ async function searchedTexts(
 }
 
 function readTerms(parameters: Parameters): SearchTerms {
-  if (parameters.names().has('search_expr'))
+  if (parameters.names().has('search_expr') && parameters.get('search_expr') !== '')
     throw new ApiError('bad_data', 'search_expr is not supported; use search[]');
   const terms = parameters.all('search[]');
   if (terms.length > termsMax) {
