@@ -1,7 +1,7 @@
 // Adds up data points with deltas. A series has one sample for a millisecond, so of several deltas in it all but one would be lost.
 // Each function takes points that have a value, and needs a time that is linear in their size.
 import { type Buckets, type NativeHistogram, reduceBuckets } from '../../model/index.ts';
-import type { HistogramPoint, NumberPoint, ObservedPoint } from './messages.ts';
+import type { HistogramPoint, NumberPoint, ObservedPoint } from './points.ts';
 
 /** An exponential histogram that has been checked. */
 export interface NativePoint extends ObservedPoint {

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { kib, mib } from '../../base/index.ts';
+import { ByteWriter, kib, mib } from '../../base/index.ts';
+import { FieldReader } from '../field-reader.ts';
+import { writeBytes, writeMessage } from '../field-writer.ts';
 import { protobufOfJson } from './json.ts';
 import { LabelCache } from './label-cache.ts';
 import { atMs, attributesOf, otlpJson, samplesIn } from '../../../test/fixtures/wire/otlp-requests.ts';
+import { resourceLabelsOf } from './series-labels.ts';
 import { translateOtlp } from './translate.ts';
 
 test('cached attributes give the right labels for each target and kind of metric, also when the cache is full', () => {
@@ -32,4 +35,27 @@ test('cached attributes give the right labels for each target and kind of metric
       }
     }
   }
+});
+
+test('two lists of attributes with one hash keep their own labels', () => {
+  const fieldOf = (value: string): Uint8Array => {
+    const [text, attribute, field] = [new ByteWriter(), new ByteWriter(), new ByteWriter()];
+    writeBytes(text, 1, value);
+    writeBytes(attribute, 1, 'id');
+    writeMessage(attribute, 2, text);
+    writeMessage(field, 7, attribute);
+    return field.view();
+  };
+  const seen = new Map<number, string>();
+  let pair: string[] | undefined;
+  for (let i = 1; !pair; i++) {
+    const value = String(i ** 3);
+    const hash = FieldReader.of(fieldOf(value)).rawHash();
+    if (seen.has(hash)) pair = [seen.get(hash) as string, value];
+    seen.set(hash, value);
+  }
+  const cache = new LabelCache(mib);
+  const resource = cache.resourceOf('', () => resourceLabelsOf([], undefined, cache.settings));
+  for (const value of [...pair, ...pair])
+    assert.deepEqual(cache.labelsOf(resource, FieldReader.of(fieldOf(value))).pairs, ['id', value]);
 });

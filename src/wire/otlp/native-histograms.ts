@@ -1,6 +1,6 @@
 // Converts histograms of OTLP to native histograms.
 import { type Buckets, checkHistogram, customBoundsSchema, type NativeHistogram } from '../../model/index.ts';
-import type { DenseBuckets, ExponentialPoint, HistogramPoint } from './messages.ts';
+import type { DenseBuckets, ExponentialPoint, HistogramPoint } from './points.ts';
 
 /**
  * For a point without a threshold. Prometheus stored it until 3.16, as Timbala always has. A series whose threshold fell to 0 would seem to

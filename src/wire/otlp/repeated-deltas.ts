@@ -4,7 +4,7 @@
 // number for each delta. If some numbers are equal, a second one holds these points, and tells them apart by their labels.
 import { hashText, mib, TimbalaError } from '../../base/index.ts';
 import type { NativePoint } from './delta-sums.ts';
-import type { HistogramPoint, ObservedPoint } from './messages.ts';
+import type { HistogramPoint, ObservedPoint } from './points.ts';
 import type { PointLabels } from './series-labels.ts';
 
 /** About the memory of a held point or exemplar, and of a bucket or a label's text. */
@@ -72,9 +72,10 @@ export class RepeatedDeltas {
     if (!this.#repeated?.has(number)) return false;
     const key = JSON.stringify([metric, point.timeMs]) + textOf(labels);
     const held = this.#held.get(key);
-    if (held) held.points.push(point);
+    // The reader reuses its points.
+    if (held) held.points.push({ ...point });
     else {
-      this.#held.set(key, { points: [point], write: write as Held['write'] });
+      this.#held.set(key, { points: [{ ...point }], write: write as Held['write'] });
       this.#heldBytes += objectBytes + 2 * key.length + itemBytes * labels.pairs.length;
     }
     this.#heldBytes += objectBytes * (1 + point.exemplars.length) + itemBytes * bucketsCountOf(point);

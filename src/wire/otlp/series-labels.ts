@@ -19,9 +19,33 @@ export interface Target {
 const serviceName = 'service.name';
 const serviceNamespace = 'service.namespace';
 const serviceInstance = 'service.instance.id';
-export const targetAttributes: readonly string[] = [serviceName, serviceNamespace, serviceInstance];
+const targetAttributes: readonly string[] = [serviceName, serviceNamespace, serviceInstance];
 
-export function targetOf(attributes: readonly Attribute[], settings: OtlpSettings): Target {
+export interface ResourceLabels {
+  readonly target: Target;
+  /** The labels of its `target_info`, if it has one. */
+  readonly info: PointLabels | undefined;
+}
+
+/** `scope`: one whose labels its series get. */
+export function resourceLabelsOf(
+  attributes: readonly Attribute[],
+  scope: OtlpScope | undefined,
+  settings: OtlpSettings,
+): ResourceLabels {
+  const target = targetOf(attributes, settings);
+  if (scope) return { target: { ...target, ofScope: scopeLabelsOf(scope, settings) }, info: undefined };
+  // Here, an attribute without a valid label name can be left out. In other series, this could make two series equal.
+  const named = attributes.filter(({ key }) => labelName(key, settings) !== undefined);
+  const shown = settings.keepsIdentifyingAttributes
+    ? named
+    : named.filter(({ key }) => !targetAttributes.includes(key));
+  const labels = translateLabels(shown, { ...target, promoted: [] }, settings);
+  const hasInfo = shown.length > 0 && (labels.get('job') || labels.get('instance'));
+  return { target, info: hasInfo ? pointLabels(labels) : undefined };
+}
+
+function targetOf(attributes: readonly Attribute[], settings: OtlpSettings): Target {
   const { promotedAttributes, unpromotedAttributes } = settings;
   const valueOf = (wanted: string): string | undefined => attributes.find(({ key }) => key === wanted)?.value;
   const name = valueOf(serviceName);
@@ -38,10 +62,7 @@ export function targetOf(attributes: readonly Attribute[], settings: OtlpSetting
   return { job: job ?? '', instance: valueOf(serviceInstance) ?? '', promoted: [...new Map(promoted)], ofScope: [] };
 }
 
-export function scopeLabelsOf(
-  { name, version, schemaUrl, attributes }: OtlpScope,
-  settings: OtlpSettings,
-): Target['ofScope'] {
+function scopeLabelsOf({ name, version, schemaUrl, attributes }: OtlpScope, settings: OtlpSettings): Target['ofScope'] {
   if (name === '') return [];
   const own = attributes.map(
     ({ key, value }) => [present(labelName(`otel_scope_${key}`, settings), 'a name with letters'), value] as const,
