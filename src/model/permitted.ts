@@ -1,5 +1,6 @@
 // Access by label: a *restricted* reader sees only the series that match any of some selectors (docs/operating/sign-on.md).
-import { Matcher, patternOf, type PlainSelector } from './matcher.ts';
+import { Matcher, type PlainSelector } from './matcher.ts';
+import { patternOf } from './value-pattern.ts';
 
 /** The selectors of a restricted reader. Neither the list nor a selector is empty. */
 export type Permitted = readonly PlainSelector[];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { Matcher } from './matcher.ts';
-import { compileRegex, regexSizeOf } from './regex.ts';
+import { compileRegex, nativeRegExpOf, regexSizeOf } from './regex.ts';
 import { SelectorBudget } from './selector-budget.ts';
 
 const pieces = [
@@ -82,4 +82,47 @@ test('an expression with many states caches few of them', () => {
   const compiled = compileRegex('.*a.{16}');
   for (let i = 0; i < 5000; i++) compiled.testExact((i * 2_654_435_761).toString(2).replaceAll('1', 'a'));
   assert.ok(compiled.re2().dfa.stateCount < 2000);
+});
+
+test("JavaScript's engine gives RE2's matches and groups for each pattern that it takes", () => {
+  const simple = fc
+    .array(fc.constantFrom('a', 'b', '-', '.', '\\.', '.*', '.+', '|', '(', ')', '(a|ab|)', '*', '\\'), {
+      maxLength: 7,
+    })
+    .map((some) => some.join(''));
+  const texts = fc.array(fc.string({ unit: fc.constantFrom('a', 'b', '.', '\n', '😀'), maxLength: 6 }), {
+    minLength: 30,
+  });
+  let takenCount = 0;
+  fc.assert(
+    fc.property(simple, texts, (pattern, values) => {
+      const native = nativeRegExpOf(pattern);
+      if (!native) return;
+      takenCount++;
+      const whole = compileRegex(pattern);
+      for (const value of values) {
+        const match = whole.matcher(value);
+        const groups = match.matches()
+          ? Array.from({ length: match.groupCount() + 1 }, (_, i) => match.group(i))
+          : undefined;
+        assert.deepEqual(
+          native.exec(value)?.map((group) => group ?? null),
+          groups,
+          value,
+        );
+      }
+    }),
+    { numRuns: 1000 },
+  );
+  assert.ok(takenCount > 200 && nativeRegExpOf('.*abc.*'));
+  for (const slow of ['.*a.*b', '.*a.*b.*', '.*\\.*']) assert.equal(nativeRegExpOf(slow), undefined, slow);
+});
+
+test('a pattern is compiled once, until others have displaced it', () => {
+  const list = 'a|b|c';
+  const { alternatives } = new Matcher('a', '=~', list);
+  assert.equal(new Matcher('b', '!~', list).alternatives, alternatives);
+  // Each of these may cache 4 MiB of states.
+  for (let i = 0; i < 9; i++) assert.ok(new Matcher('a', '=~', `a{1000}${i}`).regexSize > 4000);
+  assert.notEqual(new Matcher('a', '=~', list).alternatives, alternatives);
 });

@@ -1,7 +1,8 @@
 // Compiles regular expressions of RE2, and estimates beforehand what that will cost.
 import { RE2JS } from 're2js';
-import { kib, TimbalaError } from '../base/index.ts';
-import { SelectorBudget } from './selector-budget.ts';
+import { kib, mib, TimbalaError } from '../base/index.ts';
+import { compiledOnce } from './pattern-cache.ts';
+import { regexUnitBytes, SelectorBudget } from './selector-budget.ts';
 
 /** The sizes are measured, in multiples of what a literal character takes. */
 const sizes = { expression: 60, operator: 4, unicodeClass: 100, foldedWideClass: 3000 };
@@ -61,6 +62,12 @@ export function compileRegex(pattern: string, budget = new SelectorBudget('kept'
   return compileCounted(pattern, size);
 }
 
+/** The library would let each expression cache 8 MiB of states, and a request may have thousands of expressions. */
+const statesBytes = (size: number): number => Math.min(8 * mib, kib * size);
+
+/** The most that an expression of this size keeps. */
+export const automatonBytes = (size: number): number => regexUnitBytes * size + statesBytes(size);
+
 /** For a pattern that a budget has counted, now or before it was stored. Throws REGEX_INVALID. */
 export function compileCounted(pattern: string, size: number): RE2JS {
   let compiled: RE2JS;
@@ -71,8 +78,33 @@ export function compileCounted(pattern: string, size: number): RE2JS {
     const reason = (cause instanceof Error ? cause.message : String(cause)).replace('`(?s)', '`');
     throw new TimbalaError('REGEX_INVALID', reason, { cause });
   }
-  // The library would let each expression cache 8 MiB of states, and a request may have thousands of expressions.
   const { dfa } = compiled.re2();
-  dfa.memBudget = dfa.stateBudget = Math.min(dfa.stateBudget, kib * size);
+  dfa.memBudget = dfa.stateBudget = statesBytes(size);
   return compiled;
+}
+
+/** The anchored pattern of `label_replace`, which the parser has counted. Throws REGEX_INVALID. */
+export const replacingRegexOf = (pattern: string): RE2JS =>
+  compiledOnce('replacing', pattern, (text) => ({
+    regex: compileCounted(`^(?s:${text})$`, regexSizeOf(text)),
+    sizeBytes: automatonBytes(capturingSizeOf(text)),
+  })).regex;
+
+/** Plain characters, dots and alternatives, in at most three groups that are not nested. */
+const withoutRepetition = /^[\w;:/=,.|-]*(?:\([\w;:/=,.|-]*\)[\w;:/=,.|-]*){0,3}$/;
+/** With more, backtracking would try too many alternatives at each character. */
+const simpleLengthMax = 120;
+const simpleAlternativesMax = 8;
+
+/**
+ * Most patterns are so simple that JavaScript's own engine gives RE2's result in linear time, and many times faster than the library. They
+ * repeat at most once, apart from a `.*` or `.+` at the end, which takes all that is left. The result is anchored.
+ */
+export function nativeRegExpOf(pattern: string): RegExp | undefined {
+  if (pattern.length > simpleLengthMax || pattern.split('|').length > simpleAlternativesMax) return undefined;
+  const rest = pattern
+    .replaceAll('\\.', 'x')
+    .replace(/\.[*+]$/, 'x')
+    .replace(/\.[*+]/, 'x');
+  return withoutRepetition.test(rest) ? new RegExp(`^(?:${pattern})$`, 'su') : undefined;
 }
