@@ -12,6 +12,7 @@ function withoutPassword(url: string): string {
 
 /** For logs and status pages. Other texts stay as they are. */
 export function maskedUrl(text: string): string {
+  if (!/[@?]/.test(text)) return text;
   const [, start = text, query = ''] = /^((?:\w+:\/)?\/[^?]*)(\?.*)$/is.exec(withoutPassword(text)) ?? [];
   return withoutPassword(start) + maskedQuery(query);
 }

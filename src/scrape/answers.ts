@@ -5,22 +5,21 @@ import type {
   ShownDroppedTarget,
   ShownJob,
   ShownRelabelStep,
-  ShownTarget,
   TargetQuestion,
   TargetReport,
   TargetRow,
 } from '../api/index.ts';
-import { mib, secondMs } from '../base/index.ts';
+import { mib } from '../base/index.ts';
 import { printYaml } from '../documents/yaml/index.ts';
-import { defaultTenant, hasTenant, Labels } from '../model/index.ts';
+import { hasTenant, Labels } from '../model/index.ts';
 import { sleep } from '../ports/index.ts';
 import { maskedLabels, maskedSettings } from '../targets/index.ts';
 import type { ScrapePool } from './pool.ts';
 import { seriesOfMetric } from './reading/series-labels.ts';
 import type { Scraper } from './scraper.ts';
+import { healthOf } from './target-json.ts';
 import type { LastScrape, RunContext, TargetRun } from './target-run.ts';
 import { shownUrlOf } from './target-url.ts';
-import { foundOf } from './target.ts';
 import type { ScrapeWatch } from './watch.ts';
 
 /** A member sends its report as one message. */
@@ -38,7 +37,10 @@ export async function answerQuestion(state: Scraper, question: TargetQuestion): 
   return { rows, warnings: [] };
 }
 
-async function* rowsOf({ pools, runs, context, watch }: Scraper, question: TargetQuestion): AsyncGenerator<TargetRow> {
+async function* rowsOf(
+  { pools, runs, context, watch, targetTexts }: Scraper,
+  question: TargetQuestion,
+): AsyncGenerator<TargetRow> {
   const { kind, tenants, isOperator, match, search = '' } = question;
   // Without quotes, braces and commas, labels can be pasted as pages show them.
   const words = [...new Set(searchable(search).match(/[^\s{},]+/g))];
@@ -58,8 +60,9 @@ async function* rowsOf({ pools, runs, context, watch }: Scraper, question: Targe
       if (!run || (isKnown && !run.last && !isLocal) || !matchers.every((matcher) => matcher.matchesLabels(labels)))
         continue;
       const isWanted = matchesFilters(run, words, question.health);
-      const shown = isWanted ? await aboutTarget(run, context, question) : [];
-      const json = shown.map((each) => JSON.stringify(each)).join();
+      let json = '';
+      if (isWanted && kind === 'active') json = targetTexts.jsonOf(run, context);
+      else if (isWanted) json = (await aboutTarget(run, context, question)).map((each) => JSON.stringify(each)).join();
       if (json || !isWanted) yield [`${name}\0${labels.get('instance')}\0${id}`, run.last?.slotMs ?? 0, json];
     }
   }
@@ -108,9 +111,6 @@ function* aboutPool(
   }
 }
 
-const healthOf = (last: LastScrape | undefined): ShownTarget['health'] =>
-  last ? (last.failure ? 'down' : 'up') : 'unknown';
-
 const searchable = (text: string): string => text.toLowerCase().replaceAll('"', '');
 
 /** It looks only at what the user is shown, so that a search can't reveal a secret. */
@@ -127,7 +127,6 @@ async function aboutTarget(run: TargetRun, context: RunContext, question: Target
   const { kind, metric = '' } = question;
   if (kind === 'health') return [[target.job.name, healthOf(last)]];
   if (kind === 'writer') return target.storedLabels.equals(Labels.of(question.labels ?? {})) ? [healthOf(last)] : [];
-  if (kind === 'active') return [shownTarget(run, context)];
   if (!last) return [];
   const labels = target.labels.toObject();
   if (kind === 'metric')
@@ -138,26 +137,6 @@ async function aboutTarget(run: TargetRun, context: RunContext, question: Target
     .metadataOf(last.descriptionKey)
     .filter((family) => family.metric === (metric || family.metric))
     .map((family) => ({ target: labels, ...family, ...(metric && { metric: undefined }) }));
-}
-
-function shownTarget({ target, last, slots }: TargetRun, { team }: RunContext): ShownTarget {
-  const { job, tenant } = target;
-  const url = shownUrlOf(target);
-  return {
-    discoveredLabels: maskedLabels(job.discoveredLabels(foundOf(target))),
-    labels: target.labels.toObject(),
-    scrapePool: job.name,
-    scrapeUrl: url,
-    globalUrl: url,
-    lastError: last?.failure ?? '',
-    lastScrape: last ? new Date(slots.timeOf(last.slotMs)).toISOString() : '0001-01-01T00:00:00Z',
-    lastScrapeDuration: (last?.durationMs ?? 0) / secondMs,
-    health: healthOf(last),
-    ...target.times,
-    samplesCount: last?.samplesCount ?? 0,
-    ...(tenant !== defaultTenant && { tenant }),
-    ...(team.self !== '' && { owners: team.ownersOf(target), ...(last && { node: team.self }) }),
-  };
 }
 
 async function fateOf(

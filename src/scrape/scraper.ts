@@ -12,6 +12,7 @@ import { SharedRoom } from './reading/room.ts';
 import type { ScrapeJob } from './settings/index.ts';
 import { ScrapeTeam } from './sharing/team.ts';
 import { StoredScrapes } from './stored-scrapes.ts';
+import { TargetTexts } from './target-json.ts';
 import { type RunContext, TargetRun } from './target-run.ts';
 import { PreparedJob, type ScrapeTarget } from './target.ts';
 import { ScrapeWatch } from './watch.ts';
@@ -41,6 +42,7 @@ export class Scraper {
   readonly context: RunContext;
   readonly watch: ScrapeWatch;
   readonly memory: DiscoveryMemory;
+  readonly targetTexts: TargetTexts;
   jobsBuiltCount = 0;
   readonly #ports: ScrapePorts;
   readonly #pacer: WorkPacer;
@@ -56,6 +58,7 @@ export class Scraper {
     this.#ports = ports;
     this.#pacer = new WorkPacer(clock);
     this.memory = new DiscoveryMemory(ports.discoveryBytes);
+    this.targetTexts = new TargetTexts(clock);
     this.#discoveries = new Discoveries({
       ...ports,
       pacer: this.#pacer,
