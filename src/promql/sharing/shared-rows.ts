@@ -1,6 +1,6 @@
-// Lets idle threads compute rows for a heavy query (docs/decisions/0058-row-helpers.md). When an operator announces which series it will
-// read of a selector or a range function, they are cut into batches, and the next few are offered on the board. The query still reads every
-// row in its own order, so its answer has the same bits with any number of helpers, and with none.
+// Lets idle threads compute rows for a heavy query (docs/decisions/0003-queries-and-workers.md#rows). When an operator announces which
+// series it will read of a selector or a range function, they are cut into batches, and the next few are offered on the board. The query
+// still reads every row in its own order, so its answer has the same bits with any number of helpers, and with none.
 import { secondMs } from '../../base/index.ts';
 import type { Evaluation } from '../operators/evaluation.ts';
 import type { Row, VectorOperator } from '../operators/operator.ts';

@@ -1,5 +1,5 @@
-// The main thread's side of the memory that all queries share (docs/decisions/0054-query-memory.md): an account in the ledger for each
-// thread, the reservations that the scheduler orders, and notices to all threads.
+// The main thread's side of the memory that all queries share (docs/decisions/0003-queries-and-workers.md#memory): an account in the ledger
+// for each thread, the reservations that the scheduler orders, and notices to all threads.
 import { RpcPeer } from '../../base/index.ts';
 import type { Channel, WorkerHandle, Workers } from '../../ports/index.ts';
 import { type MemoryAction, type MemoryUse, memoryUses } from '../../scheduler/index.ts';

@@ -1,5 +1,6 @@
-// A worker's side of the memory that all queries share (docs/decisions/0054-query-memory.md). It also counts array buffers, which the
-// limit of the JavaScript heap does not include. Nothing waits here: work that gets no memory fails, and the scheduler retries it.
+// A worker's side of the memory that all queries share (docs/decisions/0003-queries-and-workers.md#memory). It also counts array buffers,
+// which the limit of the JavaScript heap does not include. Nothing waits here: work that gets no memory fails, and the scheduler retries
+// it.
 //
 // What a large query has released stays in the ledger until this thread has collected its garbage.
 import { mib, present, RpcPeer, TimbalaError } from '../../base/index.ts';

@@ -1,4 +1,5 @@
-// Both ends of the help that query workers give each other with the rows of a heavy query (docs/decisions/0058-row-helpers.md).
+// Both ends of the help that query workers give each other with the rows of a heavy query
+// (docs/decisions/0003-queries-and-workers.md#rows).
 //
 // A helper takes no memory from the budget, so it never waits for any. The query's own worker counts it beforehand, and a batch that would
 // need more goes back to that worker.

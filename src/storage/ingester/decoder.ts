@@ -1,4 +1,4 @@
-// Decodes the ingester's writes: in its own thread, or in fronts while it is busy (docs/decisions/0039-fronts.md). A front's batch is
+// Decodes the ingester's writes: in its own thread, or in fronts while it is busy (decision 0036). A front's batch is
 // copied into the ingester's own kernel, so storing is the same either way. Invariants:
 // - Requests are stored in the order of their arrival, whichever thread decodes them.
 // - A front's batch is used only if the head has not been replaced since its job was sent. Otherwise, and whenever a front gives no batch,
