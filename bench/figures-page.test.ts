@@ -9,9 +9,9 @@ const page = `## Writes
 
 \`npm run bench -- ingest --scenario='second load'\` (0.1.0, on 1 × Old)
 
-| | Timbala | ÷ Prometheus | ÷ Thanos |
-|---|---|---|---|
-| a write <!-- I1 median --> | 9 ms | 9 × | 9 × |
+| | Timbala | ÷ Prometheus |
+|---|---|---|
+| a write <!-- I1 median --> | 9 ms | 9 × |
 
 Text.`;
 const table = present(tablesOf(page)[0], 'a table');
@@ -21,19 +21,17 @@ function printed(what: string): string {
   return `ingest, scale 1, seed 1; 2 × New(R), 8 GiB\n\n${ratioTable([...figures.keys()], [{ what, unit: 'ms', figures }])}`;
 }
 
-test('a table gets the figures of its own command, and marks those of an absent peer with their version', () => {
+test('a table gets the figures of its own command', () => {
   assert.deepEqual([table.section, ...table.words], ['Writes', 'ingest', '--scenario=second load']);
   const text = filledTable(table, printed('I1 median'), '0.2.0');
   assert.match(text, /load'` \(0\.2\.0, on 2 × New\)\n/);
-  assert.equal(text.split('\n').at(-1), '| a write <!-- I1 median --> | 2.00 ms | 0.250 × | 9 × (0.1.0) |');
-  assert.match(
-    filledTable(present(tablesOf(`# W\n${text}`)[0], 'a table'), printed('I1 median'), '0.3.0'),
-    /9 × \(0\.1\.0\) \|$/,
-  );
+  assert.equal(text.split('\n').at(-1), '| a write <!-- I1 median --> | 2.00 ms | 0.250 × |');
   assert.equal(tablesOf(text)[0]?.text, text);
 });
 
-test('a row that was not measured is an error', () => {
+test('a row or a peer that was not measured is an error', () => {
+  const withThanos = { ...table, text: table.text.replace('Prometheus', 'Thanos') };
+  assert.throws(() => filledTable(withThanos, printed('I1 median'), '0.2.0'), /no column "timbala \/ thanos"/);
   assert.throws(() => filledTable(table, printed('I1 mean'), '0.2.0'), /Writes: .* nothing for "a write/);
 });
 
@@ -43,17 +41,12 @@ test('each row of docs/benchmarks.md can be written', () => {
   assert.deepEqual(named, text.match(/^\| [^|\s-].*/gm));
 });
 
-test('a row of the README gets its typical figure, and the worst of its kind, whose load it must name', () => {
-  const figures = [
-    filledTable(table, printed('I1 median'), '0.10.0'),
-    '| a loss <!-- I1 p99 --> | 1 ms | 12.4 × | – |',
-    '| a rate <!-- I1 samples per CPU-second --> | 1 M/s | 50.0 × | – |',
-  ].join('\n');
-  const row = '| writes <!-- ^I1 --> | most <!-- median --> | few <!-- p99 --> |';
-  const readme = `| | typical load | worst load | ÷ Prometheus | ÷ Thanos | ÷ Mimir |\n${row} | | |`;
-  assert.equal(filledReadme(readme, figures).split('\n')[1], `${row} **0.25** / 12 | **9.0** (0.1.0) | – |`);
-  assert.throws(() => filledReadme(readme.replace('I1', 'I2'), figures), /no measurement matches "writes/);
-  assert.throws(() => filledReadme(readme, figures.replace('50.0', '0.05')), /is now "I1 samples per CPU-second"/);
+test('a row of the README gets one cost for each peer, also from a rate', () => {
+  const figures = `${filledTable(table, printed('I1 median'), '0.10.0')}\n| a rate <!-- I1 samples per CPU-second --> | 1 M/s | 50.0 × |`;
+  const [write, rate] = ['| a write <!-- I1 median --> |', '| ingest <!-- I1 samples per CPU-second --> |'];
+  const readme = `| | ÷ Prometheus | ÷ Mimir |\n${write} | |\n${rate} | |`;
+  assert.deepEqual(filledReadme(readme, figures).split('\n').slice(1), [`${write} 0.25 | – |`, `${rate} 0.02 | – |`]);
+  assert.throws(() => filledReadme(readme.replace('I1', 'I2'), figures), /has no measurement "I2 median"/);
 });
 
 test('each figure of the README is one of docs/benchmarks.md', () => {
@@ -61,6 +54,9 @@ test('each figure of the README is one of docs/benchmarks.md', () => {
     readFileSync(new URL(`../${file}`, import.meta.url), 'utf8'),
   );
   assert.equal(readme, filledReadme(readme, figures));
-  const rows = readme.match(/^\|.*\*\*\d.*/gm) ?? [];
-  assert.ok(rows.length > 0 && rows.every((row) => row.includes('<!--')), 'each row names its measurements');
+  const rows = readme.match(/^\|.*\| [\d.]+ \|.*/gm) ?? [];
+  assert.ok(
+    rows.length > 0 && rows.length <= 7 && rows.every((row) => row.includes('<!--')),
+    'the table is short, and each row names its measurement',
+  );
 });

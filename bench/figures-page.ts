@@ -30,26 +30,21 @@ const cellsOf = (text: string): string[][] =>
 
 const printedColumnOf = (title: string): string => `timbala / ${title.slice(2).toLowerCase()}`;
 
-const versionOf = (text: string): string => /` \(([^,]*),/.exec(text)?.[1] ?? '';
-
 const commentOf = (cell: string): string | undefined => /<!-- (.*) -->/.exec(cell)?.[1];
 
-/** The new text of a table. A peer that did not run keeps its figure, with our version of that run. Throws if `printed` lacks a row. */
+/** The new text of a table. Throws if `printed` lacks a row or a peer, so that no figure is of an earlier run. */
 export function filledTable({ text, section }: FiguresTable, printed: string, version: string): string {
   const [header = [], , ...rows] = cellsOf(text);
   const [columns = [], ...measured] = cellsOf(printed);
-  const lines = rows.map(([title = '', , ...earlier]) => {
+  const lines = rows.map(([title = '']) => {
     const name = commentOf(title);
     const found = measured.find(([what]) => what === name);
     if (!found) throw new Error(`${section}: the benchmark has printed nothing for "${title}"; correct its comment`);
-    const cell = (column: string): string => found[columns.indexOf(column)] ?? '–';
-    const ratios = header.slice(2).map(printedColumnOf);
-    const kept = (index: number): string => (earlier[index] || '–').replace(/×$/, `× (${versionOf(text)})`);
-    return [
-      title,
-      `${cell('timbala')} ${cell('unit')}`,
-      ...ratios.map((each, index) => (columns.includes(each) ? cell(each) : kept(index))),
-    ];
+    const cell = (column: string): string => {
+      if (!columns.includes(column)) throw new Error(`${section}: the benchmark has printed no column "${column}"`);
+      return found[columns.indexOf(column)] ?? '–';
+    };
+    return [title, `${cell('timbala')} ${cell('unit')}`, ...header.slice(2).map(printedColumnOf).map(cell)];
   });
   const processors = /, seed \d+; ([^,@]*)/
     .exec(printed)?.[1]
@@ -58,63 +53,24 @@ export function filledTable({ text, section }: FiguresTable, printed: string, ve
   return `${text.slice(0, text.indexOf('` ('))}\` (${version}, on ${processors})\n\n${markdownTable(header, lines)}`;
 }
 
-/** A result of Timbala divided by that of a peer, such that less is better. */
-interface Cost {
-  readonly name: string;
-  /** The title of its column. */
-  readonly peer: string;
-  readonly ratio: number;
-  readonly version: string;
+/** Timbala's result in the row `name`, divided by that of `peer`, such that less is better. */
+function costOf(page: string, name: string, peer: string): string {
+  for (const { text } of tablesOf(page)) {
+    const [header = [], ...rows] = cellsOf(text);
+    const row = rows.find(([title = '']) => commentOf(title) === name);
+    if (!row) continue;
+    const ratio = Number.parseFloat(row[header.indexOf(peer)] ?? '');
+    if (Number.isNaN(ratio)) return '–';
+    return String(Number((name.endsWith('CPU-second') ? 1 / ratio : ratio).toPrecision(2)));
+  }
+  throw new Error(`README.md: docs/benchmarks.md has no measurement "${name}"; correct its comment`);
 }
 
-const costsOf = (page: string): Cost[] =>
-  tablesOf(page).flatMap(({ text }) => {
-    const [header = [], , ...rows] = cellsOf(text);
-    return rows.flatMap((cells) =>
-      cells.flatMap((cell, index) => {
-        const [, digits, version = versionOf(text)] = /^([\d.]+) ×(?: \((.*)\))?$/.exec(cell) ?? [];
-        const name = commentOf(cells[0] ?? '') ?? '';
-        const ratio = name.endsWith('CPU-second') ? 1 / Number(digits) : Number(digits);
-        return digits ? [{ name, peer: header[index] ?? '', ratio, version }] : [];
-      }),
-    );
-  });
-
-const minorOf = ({ version }: Cost): number => Number(version.split('.')[1]);
-
-const twoDigits = ({ ratio }: Cost): string =>
-  ratio < 10 ? ratio.toPrecision(2) : String(Number(ratio.toPrecision(2)));
-
-function matching(costs: readonly Cost[], cell: string): Cost[] {
-  const found = costs.filter(({ name }) => new RegExp(commentOf(cell)?.replaceAll('\\|', '|') ?? '^$').test(name));
-  if (found.length === 0) throw new Error(`README.md: no measurement matches "${cell}"; correct its comment`);
-  return found;
-}
-
-/**
- * README.md with the figures of `page`. The first three cells of a row have patterns for the names of measurements: all of its kind, the
- * typical one, and the worst. The worst figure is that of the whole kind, so it can hide no loss. Throws if the row names another load.
- */
+/** README.md with the figures of `page`. Each row of its table names a measurement in a comment. */
 export function filledReadme(readme: string, page: string): string {
-  const costs = costsOf(page);
-  const lastRelease = Math.max(...costs.map(minorOf)) - 1;
-  const peers =
-    cellsOf(readme)
-      .find((cells) => cells.includes('worst load'))
-      ?.slice(3) ?? [];
+  const peers = cellsOf(readme).flatMap((cells) => cells.filter((cell) => cell.startsWith('÷')));
   return readme.replace(/^\|.*<!--.*/gm, (line) => {
-    const [title = '', typicalLoad = '', worstLoad = ''] = cellsOf(line)[0] ?? [];
-    const kind = matching(costs, title).sort((a, b) => a.ratio - b.ratio);
-    const figuresOf = (peer: string): string => {
-      const typical = matching(kind, typicalLoad).findLast((each) => each.peer === peer);
-      const worst = kind.findLast((each) => each.peer === peer);
-      if (!worst) return '–';
-      if (worst !== typical && !matching(kind, worstLoad).includes(worst))
-        throw new Error(`README.md: the worst of "${title}" ${peer} is now "${worst.name}"; name that load`);
-      const earlier = [typical, worst].find((each) => each && minorOf(each) < lastRelease);
-      const figures = [typical ? `**${twoDigits(typical)}**` : '–', ...(worst === typical ? [] : [twoDigits(worst)])];
-      return `${figures.join(' / ')}${earlier ? ` (${earlier.version})` : ''}`;
-    };
-    return `| ${[title, typicalLoad, worstLoad, ...peers.map(figuresOf)].join(' | ')} |`;
+    const [title = ''] = cellsOf(line)[0] ?? [];
+    return `| ${[title, ...peers.map((peer) => costOf(page, commentOf(title) ?? '', peer))].join(' | ')} |`;
   });
 }
