@@ -28,7 +28,7 @@ const commands = [...quickStages, ...fullStages, ...nightlyStages(1)].flat().map
 const trialCommands = commands.filter(([script]) => script === 'trial').map((words) => words.slice(1));
 
 test('every script of package.json is in a tier, or is no test', () => {
-  const noTests = ['prepare', 'start', 'release', 'format', 'schema', 'bench', 'figures', 'demo', 'folders'];
+  const noTests = ['prepare', 'start', 'release', 'format', 'schema', 'bench', 'figures', 'demo'];
   // `npm test` begins with the first, and the others run tiers.
   const around = ['check', 'test:gate', 'test:ci', 'test:all'];
   assert.deepEqual(
