@@ -2,10 +2,12 @@
 // says what each of them measures.
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { lastReleaseVersion, release } from '../test/support/last-release.ts';
 import { removeDirectory, temporaryDirectory } from '../test/support/processes.ts';
 import { findProgram, repositoryRoot } from '../test/support/servers.ts';
 import { accessColumns, benchAccess } from './access.ts';
 import { benchBackup } from './backup.ts';
+import { benchBreadth, bestPeer } from './breadth/index.ts';
 import { benchCluster } from './cluster.ts';
 import { benchClusterGrowth } from './cluster-growth.ts';
 import { benchBusyServer } from './busy.ts';
@@ -48,6 +50,7 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape
        npm run bench -- cluster|wide|cluster-growth|fill|forward|import|backup|merges|rewrites|tenants|usage [options]
        npm run bench -- access [--scenario='one node|eight members|tokens'] [options]
        npm run bench -- panels [--scenario=head|disk] [--only=timbala,victoriametrics,prometheus] [options]
+       npm run bench -- breadth [--scenario='large, head: series'] [--only=timbala,before] [options]
        npm run bench -- day [--scenario=large] [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- restart [--node-option=OPTION]… [options]
@@ -69,7 +72,8 @@ options:
   --victoriametrics=PROGRAM  a single-node VictoriaMetrics (default: victoria-metrics on PATH)
   --mimir=PROGRAM            for ingest, query and storage, as is --thanos (default: by name on PATH)
   --vminsert=PROGRAM         of VictoriaMetrics' cluster, as are --vmstorage and --vmselect (default: by name on PATH)
-  --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too
+  --before=DIRECTORY         another checkout of this repository, ready to start: compares with its node, too;
+                             breadth takes the last release by default
   --twice                    measures this version twice, to show how much it differs from itself
   --key                      of cluster: compares members that have a key with members that have none
   --only=NAME[,NAME]         timbala, prometheus, victoriametrics, mimir, thanos
@@ -122,7 +126,9 @@ const { values: flags, positionals } = parseArgs({
   },
 });
 
-const before = flags.before === undefined ? undefined : resolve(flags.before);
+const only = flags.only.split(',').filter(Boolean);
+const isWithRelease = positionals.includes('breadth') && (only.length === 0 || only.includes('before'));
+const before = flags.before ? resolve(flags.before) : isWithRelease ? release(lastReleaseVersion) : undefined;
 const versions = [
   { name: 'timbala', checkout: repositoryRoot },
   ...(before === undefined ? [] : [{ name: 'before', checkout: before }]),
@@ -153,6 +159,7 @@ const besidePeers: Readonly<Record<string, (options: BenchOptions) => Promise<Ro
     return [...(await benchQueryLatency(options, names)), ...(names.test('Q1h') ? await benchLastHour(options) : [])];
   },
   panels: (options) => benchPanels(options, new RegExp(flags.scenario, 'i')),
+  breadth: (options) => benchBreadth(options, new RegExp(flags.scenario, 'i')),
   busy: async (options) => (await benchBusyServer(options)).rows(),
   rules: async (options) => (await benchRules(options)).rows(),
   scrape: (options) => benchScrape(options, new RegExp(flags.scenario, 'i')),
@@ -233,7 +240,7 @@ function peers(): Peer[] {
     thanos: flags.thanos,
     before,
     twice: flags.twice,
-    only: flags.only.split(',').filter(Boolean),
+    only,
   });
 }
 
@@ -260,7 +267,7 @@ async function run(names: readonly string[]): Promise<void> {
   try {
     for (const name of names) {
       const options = { ...common, peers: found.filter((peer) => takesPart(peer, name)) };
-      const peerNames = options.peers.map((peer) => peer.name);
+      const peerNames = [...options.peers.map((peer) => peer.name), ...(name === 'breadth' ? [bestPeer] : [])];
       const ofCluster = await ofClusters[name]?.(options);
       const rows = ofCluster?.rows ?? (await besidePeers[name]?.(options)) ?? [];
       console.log(`\n${name}, scale ${options.scale}, seed ${options.seed}; ${machine()}\n`);

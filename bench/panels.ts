@@ -12,34 +12,25 @@ import type { Peer } from './peer.ts';
 import { compareAnswers, timedRequest } from './query.ts';
 import { geometricMean, progress, ratioOf, type Row } from './report.ts';
 import { type BenchOptions, loadEndMs, Measurements, rotated } from './run.ts';
-import { type Started, withGroup } from './side-by-side.ts';
+import { type Started, untilIdle, withGroup } from './side-by-side.ts';
 
 /** 75 minutes, sent in bodies of five minutes. */
 const [loadedScrapesCount, scrapesPerBody] = [150, 10];
+export const loadedMs = loadedScrapesCount * siteIntervalMs;
 /** V8 needs about so many turns after the first to compile a query worker. */
 const warmUpTurnsCount = 4;
 const warmTurnsCount = 3;
 const turnsCount = 1 + warmUpTurnsCount + warmTurnsCount;
-const idlePollMs = 100;
 /** V8 collects an idle heap within two minutes. */
 const restMs = 130 * secondMs;
 const restMemory = 'Q7 memory at rest';
 
-/** Waits until the servers have stored and merged what they got, so that this does not count as the time of a query. */
-async function untilIdle(group: readonly Started[]): Promise<void> {
-  for (let waitedMs = 0; waitedMs < minuteMs; waitedMs += idlePollMs) {
-    const meters = group.map(({ server }) => cpuMeter(server.pid));
-    await sleep(idlePollMs);
-    if (meters.every((usedMs) => usedMs() < 0.03 * idlePollMs)) return;
-  }
-}
-
-async function scrape(group: readonly Started[], site: KubernetesSite, scrapesCount: number): Promise<void> {
+export async function scrape(group: readonly Started[], site: KubernetesSite, scrapesCount: number): Promise<void> {
   const bodies = site.advance(scrapesCount);
   await Promise.all(group.map(({ server }) => sendTo(server, bodies)));
 }
 
-async function load(group: readonly Started[], site: KubernetesSite): Promise<void> {
+export async function load(group: readonly Started[], site: KubernetesSite): Promise<void> {
   for (let sent = 0; sent < loadedScrapesCount; sent += scrapesPerBody) await scrape(group, site, scrapesPerBody);
 }
 

@@ -6,6 +6,8 @@ export interface Peer {
   readonly name: string;
   /** True for all versions of this repository's node. */
   readonly isOurs?: boolean;
+  /** Of another version of our node. */
+  readonly checkout?: string | undefined;
   /** True for those that take part only in `ingest`, `query` and `storage`. */
   readonly isFurther?: boolean;
   launch(options: ServerOptions): Promise<LaunchOptions>;

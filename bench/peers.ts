@@ -8,6 +8,7 @@ import type { Peer } from './peer.ts';
 export const timbala = (name: string, checkout?: string): Peer => ({
   name,
   isOurs: true,
+  checkout,
   keepsLog: true,
   launch: (options) => timbalaLaunch(options, checkout),
   flush: (url) => post(url, '/internal/flush'),

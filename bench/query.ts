@@ -116,7 +116,7 @@ export function extent(answer: Uint8Array): string {
 }
 
 /** The sum of the finite values, without the digits that depend on the order of adding. Labels are left out, since Thanos adds some. */
-function valuesSum(answer: Uint8Array): string {
+export function valuesSum(answer: Uint8Array): string {
   type Point = readonly [seconds: number, value: string];
   const { data } = JSON.parse(new TextDecoder().decode(answer)) as {
     data: { result: { values?: Point[]; value?: Point }[] };

@@ -1,10 +1,14 @@
 // Versions of our node take a load side by side, in alternating slices, because the speed of a shared machine changes within seconds.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { minuteMs } from '../src/base/index.ts';
 import type { ServerProcess } from '../test/support/processes.ts';
+import { cpuMeter } from '../test/support/usage.ts';
 import { quantile, type SendReport } from './load/sender.ts';
 import type { Peer } from './peer.ts';
 import { type BenchOptions, rotated, withServer } from './run.ts';
 
 const slicesCount = 40;
+const idlePollMs = 100;
 
 export interface Started {
   readonly peer: Peer;
@@ -30,6 +34,31 @@ export function withGroup(
   return withServer(options, peer, (server, directory) =>
     withGroup(options, others, (rest) => use([{ peer, server, directory }, ...rest])),
   );
+}
+
+/** The servers with further flags, which are given by their names or as 'ours', and with the text of prometheus.yml. */
+export const withArguments = (
+  peers: readonly Peer[],
+  flags: Readonly<Record<string, readonly string[]>>,
+  config?: string,
+): Peer[] =>
+  peers.map((peer) => ({
+    ...peer,
+    launch: (options) =>
+      peer.launch({
+        ...options,
+        extraArguments: flags[peer.isOurs ? 'ours' : peer.name] ?? [],
+        ...(config && { config }),
+      }),
+  }));
+
+/** Waits until the servers have stored and merged what they got, so that this does not count as the time of a query. */
+export async function untilIdle(group: readonly Started[]): Promise<void> {
+  for (let waitedMs = 0; waitedMs < minuteMs; waitedMs += idlePollMs) {
+    const meters = group.map(({ server }) => cpuMeter(server.pid));
+    await sleep(idlePollMs);
+    if (meters.every((usedMs) => usedMs() < 0.03 * idlePollMs)) return;
+  }
 }
 
 /** Whose turn it is, and with which bodies. */

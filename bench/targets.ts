@@ -6,7 +6,7 @@ type Bound = readonly [comparison: '≥' | '≤', limit: number, peer?: string];
 
 const vm = 'victoriametrics';
 const prometheus = 'prometheus';
-/** The checkout of `--before`: 0.4.0 for D1 to D5, A1 and Q1h, 0.6.0 for R2, 0.7.0 for Q7, otherwise the last one without a bundle. */
+/** The checkout of `--before`: 0.4.0 for D1 to D5, A1 and Q1h, 0.6.0 for R2, 0.7.0 for Q7, 0.8.0 for Q8, else the last without a bundle. */
 const before = 'before';
 
 const target = (id: string, rows: RegExp, ...bounds: readonly Bound[]) => ({ id, rows, bounds });
@@ -44,6 +44,21 @@ const targets = [
   target('Q7', /^Q7 disk, warm, CPU time: geometric/, ['≤', 0.88, before], ['≤', 0.65, vm]),
   target('Q7', /^Q7 disk, a part that was never read, CPU time: geometric/, ['≤', 0.92, before]),
   target('Q7', /^Q7 a turn after rest against/, ['≤', 1.5]),
+  target('Q8', /^Q8 large, head: series of a job/, ['≤', 0.3, before]),
+  target('Q8', /^Q8 large, head: series of a metric/, ['≤', 0.5, before]),
+  target('Q8', /^Q8 large, head: series with a limit/, ['≤', 0.15, before]),
+  target('Q8', /^Q8 large, head: federation/, ['≤', 0.55, before]),
+  target('Q8', /^Q8 large, head: HA pair, .*sum of a job/, ['≤', 0.55, before]),
+  target('Q8', /^Q8 large, head: pattern of 350/, ['≤', 0.4, before]),
+  target('Q8', /^Q8 large, head: pattern of 333/, ['≤', 0.5, before]),
+  target('Q8', /^Q8 large, head: pattern that is new/, ['≤', 0.7, before]),
+  target('Q8', /^Q8 large, head: export/, ['≤', 0.5, before]),
+  target('Q8', /^Q8 large: OTLP sums/, ['≤', 0.7, before]),
+  target('Q8', /^Q8 large: OTLP explicit/, ['≤', 0.8, before]),
+  target('Q8', /^Q8 large: OTLP exponential/, ['≤', 0.9, before]),
+  target('Q8', /^Q8 large: OTLP as JSON/, ['≤', 0.6, before]),
+  target('Q8', /^Q8 large: targets/, ['≤', 0.45, before]),
+  target('Q8', /^Q8 answers/, ['≤', 0]),
   target('R1', /^R1 replayed/, ['≥', 2, prometheus]),
   target('R1', /^R1 first write/, ['≤', 1000]),
   target('C1', /^C1 (?!.*second load).*until all are quiet$/, ['≥', 2, vm]),

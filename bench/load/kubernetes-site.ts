@@ -39,9 +39,17 @@ const seconds =
     Math.round(1e6 * (before + load * stepMax)) / 1e6;
 const bytes: Next = (before, load) => Math.abs((before || 2 ** 28) + 4096 * Math.round(600 * (load - 0.5)));
 
+interface SourceSeries {
+  readonly name: string;
+  readonly labels: LabelSet;
+  readonly next: Next;
+  value: number;
+  fields?: Uint8Array;
+}
+
 /** Series that have the same timestamps. */
 class Source {
-  readonly series: { readonly fields: Uint8Array; readonly next: Next; value: number }[] = [];
+  readonly series: SourceSeries[] = [];
   readonly phaseMs: number;
   readonly jitterMs: number;
   readonly #labels: LabelSet;
@@ -53,9 +61,14 @@ class Source {
   }
 
   add(name: string, next: Next, labels: LabelSet = {}): this {
-    const fields = encodeLabelFields(Labels.of({ __name__: name, ...this.#labels, ...labels }).entries());
-    this.series.push({ fields, next, value: 0 });
+    this.series.push({ name, labels, next, value: 0 });
     return this;
+  }
+
+  fieldsOf(series: SourceSeries, external: LabelSet): Uint8Array {
+    return (series.fields ??= encodeLabelFields(
+      Labels.of({ __name__: series.name, ...external, ...this.#labels, ...series.labels }).entries(),
+    ));
   }
 }
 
@@ -221,10 +234,17 @@ export class KubernetesSite {
   readonly #lasting: readonly Source[];
   readonly #pods: Source[][];
   readonly #builder = new WriteRequestBuilder();
+  readonly #externalLabels: LabelSet;
   #dueCount = 0;
 
-  constructor(seed: number, { podsCount, sourcesOfPod, lasting }: SiteLayout, startMs: number) {
+  constructor(
+    seed: number,
+    { podsCount, sourcesOfPod, lasting }: SiteLayout,
+    startMs: number,
+    externalLabels: LabelSet = {},
+  ) {
     this.timeMs = startMs;
+    this.#externalLabels = externalLabels;
     this.#random = new SeededRandom(seed);
     this.#sourcesOfPod = sourcesOfPod;
     this.#pods = Array.from({ length: podsCount }, (_, place) => sourcesOfPod(place, this.#random));
@@ -262,7 +282,8 @@ export class KubernetesSite {
   }
 
   /** Adds the scrapes from `first` to before `end`. `isLast`: the last of them has stale markers. */
-  #scrape({ series, phaseMs, jitterMs }: Source, first: number, end: number, isLast: boolean): void {
+  #scrape(source: Source, first: number, end: number, isLast: boolean): void {
+    const { series, phaseMs, jitterMs } = source;
     const [timesMs, loads]: [number[], number[]] = [[], []];
     for (let scrape = first; scrape < end; scrape++) {
       timesMs.push(this.timeMs + 1 + scrape * siteIntervalMs + phaseMs + this.#random.below(jitterMs + 1));
@@ -272,7 +293,7 @@ export class KubernetesSite {
     for (const each of series) {
       for (let at = 0; at < values.length; at++) values[at] = each.value = each.next(each.value, loads[at] as number);
       if (isLast) new Uint32Array(values.buffer).set([staleMarkerLow, staleMarkerHigh], 2 * values.length - 2);
-      this.#builder.addSeries(each.fields, timesMs, values);
+      this.#builder.addSeries(source.fieldsOf(each, this.#externalLabels), timesMs, values);
     }
   }
 }
