@@ -61,6 +61,11 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
     bad: { timbala_oidc_provider_up: '0' },
     good: { timbala_oidc_provider_up: '1' },
   },
+  TimbalaCertificateExpiring: {
+    labels: { instance, use: 'peer' },
+    bad: { 'timbala_certificate_expiring{use="peer"}': '1', 'timbala_certificate_expiring{use="web"}': '0' },
+    good: { 'timbala_certificate_expiring{use="peer"}': '0' },
+  },
   TimbalaOperatorObjectRejected: {
     labels: { kind: 'Probe', object: 'shop/front' },
     bad: { 'timbala_operator_object_rejected{kind="Probe",object="shop/front"}': '1' },

@@ -81,9 +81,12 @@ test('the healthy cluster has the highest tolerance, and evaluates its alerts: o
 
 test('every metric of the alerts exists', async () => {
   const exposed = await (await fetch(`${api.url}/metrics`)).text();
-  // This cluster has no web file, bucket, receiver, Alertmanager or Prometheus Operator. Another member may have evaluated all rules.
+  // This cluster has no web file, certificate, bucket, receiver, Alertmanager or Operator. Another member may have evaluated all rules.
   const files = globSync(
-    join(repositoryRoot, 'src/server/{access/health,bucket/metrics,rules/metrics,operator/service,forward/*}.ts'),
+    join(
+      repositoryRoot,
+      'src/server/{access/health,status/certificates,bucket/metrics,rules/metrics,operator/service,forward/*}.ts',
+    ),
   );
   const sources = files.map((file) => readFileSync(file, 'utf8')).join('');
   const unknown = [...alertMetrics].filter(
