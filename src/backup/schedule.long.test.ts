@@ -117,6 +117,22 @@ test('a run that keeps failing is repeated, and after an hour without progress a
   );
 });
 
+test('backups that vanish are a failure within minutes, and none is shown as the last until they are back', async () => {
+  const members = new Members();
+  await members.pass(hourMs);
+  const { objects } = members.objects;
+  const saved = [...objects];
+  objects.clear();
+  await members.pass(2 * minuteMs);
+  for (const schedule of members.schedules) {
+    assert.match(schedule.status().failure ?? '', /BACKUP_PLACE_LOST/);
+    assert.equal(schedule.status().last, null);
+  }
+  for (const [key, object] of saved) objects.set(key, object);
+  assert.deepEqual(await members.pass(2 * minuteMs), []);
+  assert.ok(members.schedules.every((schedule) => schedule.status().last && schedule.status().failure === null));
+});
+
 test('a prune that fails is shown until the next run, and the backup counts', async () => {
   const members = new Members();
   await members.objects.put('backups/20200101T000000Z-00.json', Uint8Array.of(1));
@@ -175,11 +191,11 @@ test('a place that has lost its backups is shown at once, gets nothing, and is u
   const members = new Members();
   await members.pass(hourMs);
   const { objects } = members.objects;
-  const [before, { last }] = [new Map(objects), members.schedules[0]?.status() ?? assert.fail()];
+  const before = new Map(objects);
   objects.clear();
   assert.equal((await members.pass(7 * hourMs))[0], '60 0 backup-failed');
   assert.match(members.schedules[0]?.status().failure ?? '', /BACKUP_PLACE_LOST: .*mounted.*--take-over/);
-  assert.deepEqual([objects.size, members.schedules[0]?.status().last], [0, last]);
+  assert.deepEqual([objects.size, members.schedules[0]?.status().last], [0, null]);
   for (const [key, object] of before) objects.set(key, object);
   assert.match((await members.pass(3 * hourMs)).join(), /^\d+ \d backup-done$/);
 });

@@ -192,7 +192,8 @@ export class BackupSchedule {
     const { clock, origin } = this.#ports;
     const history = await readHistory(objects, this.#history);
     const isNew = (list: KnownList): boolean => !this.#sightings.has(list);
-    if (this.#last?.origin !== id) this.#last = undefined;
+    // A backup that the place has lost is no longer the last one, although the check below throws.
+    if (!history.lists.some((list) => list.name === this.#last?.name && list.origin === id)) this.#last = undefined;
     // The check asks all members, so it is not repeated while nothing changes.
     if (history.lists.some(isNew) || history.lists.length !== this.#history?.lists.length) this.#checkedId = undefined;
     this.#history = history;
