@@ -1,16 +1,17 @@
 // /api/v1/cardinality: counts series by metric and label over any range, beside the counts of the day before. Each
 // series counts once. If there are many, the same sample of them is counted on both days.
-import { dayMs, hourMs } from '../base/index.ts';
-import { metricNameLabel } from '../model/index.ts';
+import { dayMs, hasWords, hourMs, wordsOf } from '../base/index.ts';
+import { Matcher, metricNameLabel, SelectorBudget } from '../model/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, optionalTimeParameter, type QueryContext } from './call.ts';
 import { anySelectorsParameter } from './discovery.ts';
 import { invalidParameter } from './errors.ts';
 import { successJson } from './expressions.ts';
-import { chooseShare, sampleSeries } from './series-sample.ts';
+import { chooseShare, sampleSeries, type SeriesRequest } from './series-sample.ts';
 import { SeriesTally } from './series-tally.ts';
 
 const rowsDefault = 10;
 const rowsMax = 1_000;
+const wordsMax = 8;
 const comparedMs = dayMs;
 
 export async function answerCardinality(context: QueryContext, call: ApiCall): Promise<AnswerChunks> {
@@ -23,20 +24,43 @@ export async function answerCardinality(context: QueryContext, call: ApiCall): P
   const rowsCount = parameters.limit() ?? rowsDefault;
   if (rowsCount > rowsMax) throw invalidParameter('limit', `limit must not exceed ${rowsMax}`);
   const asked = { selectors: anySelectorsParameter(context.parse, call.parameters), startMs, endMs };
-  const before = { ...asked, startMs: startMs - comparedMs, endMs: endMs - comparedMs };
+  const words = wordsOf(parameters.get('search'));
+  if (words.length > wordsMax) throw invalidParameter('search', `it has more than ${wordsMax} words`);
   const control = call.control(undefined);
-  // The day before may have more series.
-  const shares = [await chooseShare(context, asked, control), await chooseShare(context, before, control)];
-  const share = Math.min(...shares);
-  const tallies = {
-    now: new SeriesTally(await sampleSeries(context, asked, share, control)),
-    before: new SeriesTally(await sampleSeries(context, before, share, control)),
+  const count = async (now: SeriesRequest): Promise<Tallies> => {
+    const before = { ...now, startMs: startMs - comparedMs, endMs: endMs - comparedMs };
+    // The day before may have more series.
+    const share = Math.min(await chooseShare(context, now, control), await chooseShare(context, before, control));
+    return {
+      now: new SeriesTally(await sampleSeries(context, now, share, control)),
+      before: new SeriesTally(await sampleSeries(context, before, share, control)),
+    };
   };
+  const tallies = await count(asked);
+  // A sample of all series lacks most small metrics, so those that are searched for are counted by themselves.
+  const ofMetrics = words.length > 0 && tallies.now.share < 1 ? await count(withNames(asked, words)) : tallies;
+  const shown = { order, label, words, rowsCount };
   const warnings = completeness(context, call);
   return successJson({
-    data: { startMs, endMs, comparedStartMs: before.startMs, ...summary(tallies, { order, label, rowsCount }) },
+    data: {
+      startMs,
+      endMs,
+      comparedStartMs: startMs - comparedMs,
+      ...summary(tallies, shown),
+      metrics: metricRows(ofMetrics, shown),
+    },
     ...(warnings.length > 0 && { warnings }),
   });
+}
+
+/** Narrows the request down to the metrics whose names have all words. */
+function withNames(request: SeriesRequest, words: readonly string[]): SeriesRequest {
+  const budget = new SelectorBudget('query');
+  const matchers = words.map(
+    (word) => new Matcher(metricNameLabel, '=~', `(?i).*${word.replace(/[$(-+.?[-^|]/g, String.raw`\$&`)}.*`, budget),
+  );
+  const selectors = request.selectors.length > 0 ? request.selectors : [[]];
+  return { ...request, selectors: selectors.map((selector) => [...selector, ...matchers]) };
 }
 
 function oneOf<Word extends string>(text: string, name: string, words: readonly [Word, ...Word[]]): Word {
@@ -56,6 +80,8 @@ interface Shown {
   readonly order: 'series' | 'growth';
   /** Lists only pairs of this label. Empty: pairs of all labels. */
   readonly label: string;
+  /** Lists only rows that have all of them. */
+  readonly words: readonly string[];
   readonly rowsCount: number;
 }
 
@@ -67,9 +93,28 @@ function highest<Row>(rows: Iterable<Row>, count: number, rankOf: (row: Row) => 
   return first().map(({ row }) => row);
 }
 
-function summary({ now, before }: Tallies, { order, label, rowsCount }: Shown): object {
-  const largest = <Row>(rows: Iterable<Row>, countOf: (row: Row, of: SeriesTally) => number): Row[] =>
-    highest(rows, rowsCount, (row) => countOf(row, now) - (order === 'growth' ? countOf(row, before) : 0));
+function largest<Row>(
+  { now, before }: Tallies,
+  { order, words, rowsCount }: Shown,
+  rows: Iterable<Row>,
+  textOf: (row: Row) => string,
+  countOf: (row: Row, of: SeriesTally) => number,
+): Row[] {
+  const found = Iterator.from(rows).filter((row) => words.length === 0 || hasWords([textOf(row)], words));
+  return highest(found, rowsCount, (row) => countOf(row, now) - (order === 'growth' ? countOf(row, before) : 0));
+}
+
+function metricRows(tallies: Tallies, shown: Shown): object[] {
+  const countOf = (metric: string, of: SeriesTally): number => of.seriesWithValue(metricNameLabel, metric);
+  return largest(tallies, shown, tallies.now.valuesOf(metricNameLabel), String, countOf).map((metric) => ({
+    metric,
+    seriesCount: countOf(metric, tallies.now),
+    seriesCountBefore: countOf(metric, tallies.before),
+  }));
+}
+
+function summary(tallies: Tallies, shown: Shown): object {
+  const [{ now, before }, { label }] = [tallies, shown];
   const labelNames = [...now.labelNames].filter((name) => name !== metricNameLabel);
   const pairs = Iterator.from(label === '' ? labelNames : [label]).flatMap((name) =>
     Iterator.from(now.valuesOf(name)).map((value) => ({ name, value })),
@@ -87,16 +132,15 @@ function summary({ now, before }: Tallies, { order, label, rowsCount }: Shown): 
     seriesCountBefore: before.seriesCount,
     metricsCount: now.metricsCount,
     metricsCountBefore: before.metricsCount,
-    metrics: largest(now.valuesOf(metricNameLabel), (metric, of) => of.seriesWithValue(metricNameLabel, metric)).map(
-      (metric) => ({
-        metric,
-        seriesCount: now.seriesWithValue(metricNameLabel, metric),
-        seriesCountBefore: before.seriesWithValue(metricNameLabel, metric),
-      }),
-    ),
-    labelsBySeries: largest(labelNames, (name, of) => of.seriesWith(name)).map(ofLabel),
-    labelsByValues: largest(labelNames, (name, of) => of.valuesCount(name)).map(ofLabel),
-    pairs: largest(pairs, ({ name, value }, of) => of.seriesWithValue(name, value)).map(({ name, value }) => ({
+    labelsBySeries: largest(tallies, shown, labelNames, String, (name, of) => of.seriesWith(name)).map(ofLabel),
+    labelsByValues: largest(tallies, shown, labelNames, String, (name, of) => of.valuesCount(name)).map(ofLabel),
+    pairs: largest(
+      tallies,
+      shown,
+      pairs,
+      ({ name, value }) => `${name}=${value}`,
+      ({ name, value }, of) => of.seriesWithValue(name, value),
+    ).map(({ name, value }) => ({
       label: name,
       value,
       seriesCount: now.seriesWithValue(name, value),

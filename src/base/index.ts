@@ -30,3 +30,4 @@ export { type Attributes, Span, Trace } from './trace.ts';
 export { hiddenText, maskedQuery, maskedUrl, proxyUrlForm, proxyUrlOf } from './urls.ts';
 export * from './units.ts';
 export { remembering } from './remembering.ts';
+export { hasWords, wordsOf } from './word-search.ts';

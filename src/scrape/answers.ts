@@ -9,7 +9,7 @@ import type {
   TargetReport,
   TargetRow,
 } from '../api/index.ts';
-import { mib } from '../base/index.ts';
+import { hasWords, mib, wordsOf } from '../base/index.ts';
 import { printYaml } from '../documents/yaml/index.ts';
 import { hasTenant, Labels } from '../model/index.ts';
 import { sleep } from '../ports/index.ts';
@@ -42,8 +42,7 @@ async function* rowsOf(
   question: TargetQuestion,
 ): AsyncGenerator<TargetRow> {
   const { kind, tenants, isOperator, match, search = '' } = question;
-  // Without quotes, braces and commas, labels can be pasted as pages show them.
-  const words = [...new Set(searchable(search).match(/[^\s{},]+/g))];
+  const words = wordsOf(search);
   const matchers = match ? (await import('../promql/parse/index.ts')).parseSelector(match) : [];
   for (const [name, pool] of [...pools].filter(([each]) => each === (question.pool || each))) {
     const isKnown = question.knownPools?.includes(name) ?? false;
@@ -111,15 +110,12 @@ function* aboutPool(
   }
 }
 
-const searchable = (text: string): string => text.toLowerCase().replaceAll('"', '');
-
 /** It looks only at what the user is shown, so that a search can't reveal a secret. */
 function matchesFilters({ target, last }: TargetRun, words: readonly string[], health: string | undefined): boolean {
   if (health && health !== healthOf(last)) return false;
   if (words.length === 0) return true;
   const labels = Object.entries(target.labels.toObject()).map((pair) => pair.join('='));
-  const text = searchable([target.job.name, shownUrlOf(target), last?.failure, ...labels].join('\n'));
-  return words.every((word) => text.includes(word));
+  return hasWords([target.job.name, shownUrlOf(target), last?.failure ?? '', ...labels], words);
 }
 
 async function aboutTarget(run: TargetRun, context: RunContext, question: TargetQuestion): Promise<unknown[]> {
@@ -131,7 +127,11 @@ async function aboutTarget(run: TargetRun, context: RunContext, question: Target
   const labels = target.labels.toObject();
   if (kind === 'metric')
     return [
-      { scrapePool: target.job.name, labels, ...(await fateOf(run, last, context, question)) } satisfies MetricFate,
+      {
+        scrapePool: target.job.name,
+        labels,
+        ...(await familyFateOf(run, last, context, question)),
+      } satisfies MetricFate,
     ];
   return context.reader.descriptions
     .metadataOf(last.descriptionKey)
@@ -139,12 +139,36 @@ async function aboutTarget(run: TargetRun, context: RunContext, question: Target
     .map((family) => ({ target: labels, ...family, ...(metric && { metric: undefined }) }));
 }
 
+type Fate = Pick<MetricFate, 'fate' | 'reason'>;
+
+/** The series of a classic histogram, a summary or a counter add these to the name that its `# TYPE` line has. */
+const familySuffixes = ['_bucket', '_count', '_sum', '_total'];
+const fatesByUrgency = ['refused', 'dropped', 'renamed', 'stored'] as const;
+
+/** If no series has the name, tells about those of the metric family with that name. */
+async function familyFateOf(
+  run: TargetRun,
+  last: LastScrape,
+  context: RunContext,
+  question: TargetQuestion,
+): Promise<Fate> {
+  const own = await fateOf(run, last, context, question);
+  if (own.fate !== 'absent') return own;
+  const members: Fate[] = [];
+  for (const metric of familySuffixes.map((suffix) => `${question.metric}${suffix}`)) {
+    const { fate, reason } = await fateOf(run, last, context, { ...question, metric });
+    if (fate !== 'absent') members.push({ fate, reason: `${metric}: ${reason}` });
+  }
+  const fate = fatesByUrgency.find((each) => members.some((member) => member.fate === each));
+  return fate ? { fate, reason: members.map(({ reason }) => reason).join('; ') } : own;
+}
+
 async function fateOf(
   { target, layout }: TargetRun,
   { failure, refused }: LastScrape,
   { outbox, stored }: RunContext,
   { metric = '', isOperator }: TargetQuestion,
-): Promise<Pick<MetricFate, 'fate' | 'reason'>> {
+): Promise<Fate> {
   if (failure) return { fate: 'failed', reason: `the scrape failed: ${failure}` };
   const { job, tenant } = target;
   const { keptCount, dropped } = seriesOfMetric(layout, metric);

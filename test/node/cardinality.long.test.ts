@@ -68,6 +68,8 @@ test('metrics, labels and values are listed by their number of series, beside th
     });
     assert.equal(grown.pairs.length, 1);
     assert.equal(grown.pairs[0]?.seriesCountBefore, 0, 'a pod that was not there the day before');
+    const searched = await ask<Cardinality>(url, 'cardinality', { 'match[]': own, search: 'pod=p3', limit: '2' });
+    assert.deepEqual([searched.metrics, searched.pairs.map(({ value }) => value)], [[], ['p3']]);
     const everything = await ask<Cardinality>(url, 'cardinality', {});
     assert.ok(everything.seriesCount >= 120, 'without a selector');
 
@@ -137,6 +139,17 @@ test('the number of many series is estimated from a sample', async () => {
       ['common', 'rare'],
     );
     isNear(metrics[1]?.seriesCount, 15_000);
+
+    const small = Array.from({ length: 20 }, (_, index) => `Small(${index})`);
+    await write(
+      url,
+      small.map((name) => oneSample({ __name__: name }, nowMs, 1)),
+    );
+    const found = await ask<Cardinality>(url, 'cardinality', { search: 'small(', limit: '50' });
+    assert.deepEqual(
+      found.metrics.map(({ metric, seriesCount: count }) => `${metric} ${count}`).sort(),
+      small.map((name) => `${name} 1`).sort(),
+    );
   } finally {
     await node.close();
   }

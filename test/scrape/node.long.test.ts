@@ -215,7 +215,8 @@ test('a missing secret or a wrong certificate fails only its job, at a start and
 });
 
 test('tenants see only their own targets, nobody sees a secret, and a missing metric is explained', async (t) => {
-  const body = 'kept 1\ngone 1\nold 1\nunwanted 1\nwide{a="1"} 1\nwide{a="2"} 1\nwide{a="3"} 1\n';
+  const body =
+    'kept 1\ngone 1\nh_bucket{le="+Inf"} 1\nh_count 1\nold 1\nunwanted 1\nwide{a="1"} 1\nwide{a="2"} 1\nwide{a="3"} 1\n';
   const address = await serve(t, (_, response) => response.writeHead(200, textType).end(`# HELP kept Kept.\n${body}`));
   const directory = scratchFolder();
   writeFileSync(join(directory, 'web.yml'), webConfig);
@@ -227,7 +228,7 @@ test('tenants see only their own targets, nobody sees a secret, and a missing me
       relabel_configs: [{ source_labels: ['__address__'], regex: 'idle', action: 'drop' }],
       metric_relabel_configs: [
         { source_labels: ['__name__'], regex: 'old', target_label: '__name__', replacement: 'new' },
-        { source_labels: ['__name__'], regex: 'gone', action: 'drop' },
+        { source_labels: ['__name__'], regex: 'gone|h_bucket', action: 'drop' },
       ],
     }),
   );
@@ -261,6 +262,7 @@ test('tenants see only their own targets, nobody sees a secret, and a missing me
   const reasons = {
     kept: /^1 series stored/,
     gone: /dropped by step 2 of metric_relabel_configs \(.*prometheus.yml, line \d+\)/,
+    h: /^h_bucket: 1 series dropped by step 2 .*; h_count: 1 series stored$/,
     old: /rename it to new/,
     never: /not in the response/,
     unwanted: /1 of 1 series refused by storage.*DROPPED/,

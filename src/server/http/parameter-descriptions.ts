@@ -70,7 +70,7 @@ export const parameterDescriptions: Readonly<Record<string, ParameterDescription
   search: parameter(
     'string',
     'job=node',
-    'words that the job, URL, labels or last error of an active target must contain; for usage, the name of a metric',
+    'words that the job, URL, labels or last error of an active target must contain; for usage and cardinality, a row',
   ),
   'search[]': repeated('http', 'what to search for; one of them has to match'),
   sha256: parameter(

@@ -71,7 +71,12 @@ const answeredByWorkers: readonly QueryRoute[] = [
   ['GET /api/v1/alertmanagers', 'alertmanagers', 'The Alertmanagers of all members', ''],
   ['GET /api/v1/status/tsdb', 'tsdb', 'Cardinality statistics of the head of this node', 'limit', { tenancy: 'all' }],
   ['GET /api/v1/status/tsdb/blocks', 'tsdb_blocks', 'The data files of this node', '', { tenancy: 'node' }],
-  ['GET POST /api/v1/cardinality', 'cardinality', 'Counts series by metric, label and value', `${range} label sort`],
+  [
+    'GET POST /api/v1/cardinality',
+    'cardinality',
+    'Counts series by metric, label and value',
+    `${range} label search sort`,
+  ],
   [
     'GET POST /api/v1/admin/tsdb/delete_series/preview',
     'delete_preview',
