@@ -115,8 +115,8 @@ export class Gate {
     return !this.#anonymousRoles.includes('admin') && this.#config.tls?.clients !== 'verified';
   }
 
-  /** `toLogIn` leads a browser to the log-in page. */
-  async admit(request: HttpRequest, needed: Role, toLogIn: () => HttpAnswer): Promise<Admission> {
+  /** `toLogIn` leads a browser to the log-in page. With a refusal, it tells that to a user who has logged in. */
+  async admit(request: HttpRequest, needed: Role, toLogIn: (refusal?: string) => HttpAnswer): Promise<Admission> {
     if (this.#limiter && !this.#limiter.take()) return { refusal: tooOften(needed) };
     const toPage = this.isLogInOn ? toLogIn : undefined;
     let who: Identity | undefined;
@@ -127,7 +127,9 @@ export class Gate {
     }
     if (who) {
       const refused = this.#refusalOf(who, needed);
-      return { who, ...(refused && { refusal: errorAnswer(new ApiError('forbidden', refused)) }) };
+      if (refused === undefined) return { who };
+      const page = opensPage(request) ? toPage?.(refused) : undefined;
+      return { who, refusal: page ?? errorAnswer(new ApiError('forbidden', refused)) };
     }
     const nameless = this.namelessOf(request);
     if (!grants(nameless.roles, needed)) return { refusal: notIdentified(request, needed, toPage) };
@@ -338,6 +340,13 @@ function tooOften(needed: Role): HttpAnswer {
   return { status: needed === 'write' ? 503 : 429, headers, body: `${tooOftenText}\n` };
 }
 
+/** Whether a person will see the response as a page. */
+function opensPage(request: HttpRequest): boolean {
+  const mode = request.header('sec-fetch-mode');
+  const isPage = mode === undefined ? /\btext\/html\b/.test(request.header('accept') ?? '') : mode === 'navigate';
+  return request.method === 'GET' && isPage;
+}
+
 /** Sends a person to the log-in page, and tells a program which header to send, or what is wrong with its token. */
 function notIdentified(
   request: HttpRequest,
@@ -347,9 +356,8 @@ function notIdentified(
 ): HttpAnswer {
   if (failure && failure.type !== 'unauthorized' && failure.type !== 'forbidden') return errorAnswer(failure);
   const mode = request.header('sec-fetch-mode');
-  const isPage = mode === undefined ? /\btext\/html\b/.test(request.header('accept') ?? '') : mode === 'navigate';
   const headers = { 'cache-control': 'no-store' };
-  if (request.method === 'GET' && isPage && toLogIn) return toLogIn();
+  if (opensPage(request) && toLogIn) return toLogIn();
   const answer = errorAnswer(failure ?? new ApiError('unauthorized', whyNotIdentified(request, needed)));
   if (answer.status !== 401) return answer;
   // With this header, browsers open their own password dialog, even for requests of scripts.

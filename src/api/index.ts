@@ -29,6 +29,7 @@ export {
   type LogInControl,
   logInHandler,
   redirectBytesMax,
+  refusalPage,
   wayToLogIn,
   logOutHandler,
   type ProviderLogIn,

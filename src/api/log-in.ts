@@ -68,7 +68,7 @@ const pageHeaders = {
   'x-content-type-options': 'nosniff',
 };
 
-const page = (content: string): string => `<!doctype html>
+const page = (content: string, heading = 'Log in to Timbala'): string => `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
@@ -98,7 +98,7 @@ code { font-size: 13px; }
 </head>
 <body>
 <main>
-<h1>Log in to Timbala</h1>
+<h1>${heading}</h1>
 ${content}
 </main>
 </body>
@@ -107,9 +107,11 @@ ${content}
 
 const escaped = (text: string): string => text.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
 
-const passwordFields = `<label>Name <input name="user" autocomplete="username" autocapitalize="none" spellcheck="false" required autofocus>
+/** `user`: the name of an attempt that has failed. */
+const passwordFields = (user: string): string => `<label>Name <input name="user" value="${escaped(user)}"
+autocomplete="username" autocapitalize="none" spellcheck="false" required${user ? '' : ' autofocus'}>
 </label>
-<label>Password <input name="password" type="password" autocomplete="current-password" required></label>`;
+<label>Password <input name="password" type="password" autocomplete="current-password" required${user && ' autofocus'}></label>`;
 const tokenField =
   '<label>Token <input name="password" type="password" autocomplete="current-password" required autofocus></label>';
 const tokenAdvice = 'An operator makes a token with<br><code>timbala token create NAME --role=read</code>';
@@ -120,6 +122,7 @@ interface PageContent {
   readonly message: string;
   /** Given if it is shown at another path than /login: the way from there to the folder of that. */
   readonly up?: string;
+  readonly user?: string;
 }
 
 const queryOf = (to: string): string => `?to=${encodeURIComponent(to)}`;
@@ -128,7 +131,7 @@ const queryOf = (to: string): string => `?to=${encodeURIComponent(to)}`;
  * The way to the provider is a link, because the page's `form-action` would stop a form's redirect. At /login the form has no action,
  * because only then does the browser keep the fragment of the wanted page.
  */
-function pageAnswer(control: LogInControl, status: number, { to, message, up }: PageContent): HttpAnswer {
+function pageAnswer(control: LogInControl, status: number, { to, message, up, user = '' }: PageContent): HttpAnswer {
   const provider = control.provider();
   const query = to === '' ? '' : queryOf(to).length > redirectBytesMax ? '?long=true' : escaped(queryOf(to));
   const link =
@@ -138,7 +141,7 @@ function pageAnswer(control: LogInControl, status: number, { to, message, up }: 
   // A parameter without a value would be refused.
   const wanted = to && `<input type="hidden" name="to" value="${escaped(to)}">`;
   const form = `<form method="post"${up === undefined ? '>' : ` action="${up}login">${wanted}`}
-${control.hasPasswords() ? passwordFields : tokenField}
+${control.hasPasswords() ? passwordFields(user) : tokenField}
 <button>Log in</button>
 <p>${control.hasPasswords() ? 'A token works as the password of any name. ' : ''}${tokenAdvice}</p>
 </form>`;
@@ -177,6 +180,13 @@ export function wayToLogIn(control: LogInControl, to: string, up: string): HttpA
   return { status: 303, headers: { 'cache-control': 'no-store', location } };
 }
 
+/** For a user who has logged in, but may not open the page. */
+export function refusalPage(reason: string, up: string): HttpAnswer {
+  const content = `<p role="alert">${escaped(reason)}</p>
+<form method="post" action="${up}logout"><button>Log out</button></form>`;
+  return { status: 403, headers: pageHeaders, body: page(content, 'You may not open this page') };
+}
+
 /** Leads to the wanted address, by a page if that is too long for a redirect. */
 function wayBack(to: string, cookies: readonly string[]): HttpAnswer {
   const location = locationOf(to);
@@ -200,7 +210,7 @@ export function logInHandler(control: LogInControl): HttpHandler {
     const form = await readChangeParameters(request, { once: ['user', 'password', 'to'] });
     const cookies = await control.logIn(form.get('user'), form.get('password'), request);
     const message = control.hasPasswords() ? 'The name or the password is wrong.' : 'The token is wrong or revoked.';
-    if (cookies === undefined) return pageAnswer(control, 401, { to: form.get('to'), message });
+    if (cookies === undefined) return pageAnswer(control, 401, { to: form.get('to'), message, user: form.get('user') });
     return wayBack(form.get('to'), cookies);
   };
 }

@@ -6,6 +6,7 @@ import {
   ApiError,
   errorAnswer,
   type LogInControl,
+  refusalPage,
   wayToLogIn,
   refuseOldCommand,
   refuseRestrictions,
@@ -106,7 +107,9 @@ export function guarded(route: NodeRoute, guards: Guards): HttpRoute {
     const admission: Admission =
       access === 'public'
         ? {}
-        : await guards.gate.admit(request, access, () => wayToLogIn(guards.logIn, wantedPage(request, up), up));
+        : await guards.gate.admit(request, access, (reason) =>
+            reason === undefined ? wayToLogIn(guards.logIn, wantedPage(request, up), up) : refusalPage(reason, up),
+          );
     const { who, isAnonymous = false } = admission;
     // A browser will be sent to the login page, so only programs must get their tokens beforehand.
     if (isAnonymous && access !== 'public' && !isDirectlyFromBrowser(request))
