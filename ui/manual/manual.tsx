@@ -1,6 +1,6 @@
 // Entry of the manual's pages (scripts/build-manual.mjs). They can be read without it: it adds the search and the chosen theme.
 import { render } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { useLoaded } from '../base/loaded.ts';
 import { nodeUrl } from '../base/node-api.ts';
 // oxlint-disable-next-line import/no-unassigned-import -- loading it applies the theme
@@ -9,24 +9,33 @@ import { findSections, type Section } from './sections.ts';
 
 const shownMax = 30;
 
-function Results({ search, onChoose }: { readonly search: string; readonly onChoose: () => void }) {
-  const { value, error } = useLoaded('sections', async (signal) => {
-    const response = await fetch(`${nodeUrl.href}docs/search.json`, { signal });
-    if (!response.ok) throw new Error(response.statusText);
-    return (await response.json()) as Section[];
-  });
-  if (!value)
-    return <p role="status">{error ? 'The search index could not be loaded. Reload the page.' : 'Loading …'}</p>;
-  const found = findSections(value, search).slice(0, shownMax);
+const addressOf = ({ link }: Section): string => `${nodeUrl.href}docs/${link}`;
+
+async function loadSections(signal: AbortSignal): Promise<Section[]> {
+  const response = await fetch(`${nodeUrl.href}docs/search.json`, { signal });
+  if (!response.ok) throw new Error(response.statusText);
+  return (await response.json()) as Section[];
+}
+
+interface ResultsProps {
+  readonly found: readonly Section[];
+  /** The index of the one that Enter opens. */
+  readonly chosen: number;
+  readonly onChoose: () => void;
+}
+
+function Results({ found, chosen, onChoose }: ResultsProps) {
+  const list = useRef<HTMLUListElement>(null);
+  useEffect(() => void list.current?.children[chosen]?.scrollIntoView({ block: 'nearest' }), [chosen]);
   if (found.length === 0) return <p role="status">No section contains all of these words.</p>;
   return (
-    <ul aria-label="Search results">
-      {found.map(({ link, page, heading, text }) => (
-        <li key={link}>
-          <a href={`${nodeUrl.href}docs/${link}`} onClick={onChoose}>
-            {page === heading ? page : `${page} › ${heading}`}
+    <ul ref={list} aria-label="Search results">
+      {found.map((section, index) => (
+        <li key={section.link} aria-current={index === chosen}>
+          <a href={addressOf(section)} onClick={onChoose}>
+            {section.page === section.heading ? section.page : `${section.page} › ${section.heading}`}
           </a>
-          <p class="quiet-text">{text}</p>
+          <p class="quiet-text">{section.text}</p>
         </li>
       ))}
     </ul>
@@ -34,7 +43,22 @@ function Results({ search, onChoose }: { readonly search: string; readonly onCho
 }
 
 function Search() {
-  const [search, setSearch] = useState('');
+  const [{ search, chosen }, setState] = useState({ search: '', chosen: 0 });
+  const setSearch = (text: string): void => setState({ search: text, chosen: 0 });
+  const isOpen = search.trim() !== '';
+  const { value, error } = useLoaded(`${isOpen}`, async (signal) => (isOpen ? loadSections(signal) : undefined));
+  const found = isOpen && value ? findSections(value, search).slice(0, shownMax) : [];
+  const press = (event: KeyboardEvent): void => {
+    const [section, move] = [found[chosen], { ArrowDown: 1, ArrowUp: -1 }[event.key]];
+    if (!section) return;
+    if (move !== undefined) {
+      event.preventDefault();
+      setState({ search, chosen: (chosen + move + found.length) % found.length });
+    } else if (event.key === 'Enter') {
+      setSearch('');
+      location.assign(addressOf(section));
+    }
+  };
   return (
     <>
       <input
@@ -43,10 +67,15 @@ function Search() {
         aria-label="Search the manual"
         value={search}
         onInput={({ currentTarget }) => setSearch(currentTarget.value)}
+        onKeyDown={press}
       />
-      {search.trim() !== '' && (
+      {isOpen && (
         <div class="menu">
-          <Results search={search} onChoose={() => setSearch('')} />
+          {value ? (
+            <Results found={found} chosen={chosen} onChoose={() => setSearch('')} />
+          ) : (
+            <p role="status">{error ? 'The search index could not be loaded. Reload the page.' : 'Loading …'}</p>
+          )}
         </div>
       )}
     </>
