@@ -35,7 +35,9 @@ const entriesOf = (folder) =>
 function isStale() {
   const built = join(output, 'index.html');
   if (!existsSync(built)) return true;
-  const shared = ['csv-cells.ts', 'series-text.ts'].map((file) => join(root, 'src', 'wire', file));
+  const shared = ['wire/csv-cells.ts', 'wire/series-text.ts', 'base/word-search.ts'].map((file) =>
+    join(root, 'src', file),
+  );
   const scripts = ['build-interface', 'build-manual', 'manual-pages'].map((name) => `scripts/${name}.mjs`);
   const others = [...scripts, 'package-lock.json', 'CHANGELOG.md', 'SECURITY.md'].map((file) => join(root, file));
   const builtMs = statSync(built).mtimeMs;

@@ -98,6 +98,7 @@ export const importTable = {
     modules: [],
     types: [],
     files: [
+      'src/base/word-search.ts',
       'src/wire/csv-cells.ts',
       'src/api/status-pages.ts',
       'src/api/rule-pages.ts',

@@ -41,3 +41,8 @@ test('each sample is a line, with a column for every label; its value is a numbe
     '',
   ]);
 });
+
+test('the column of the expression leaves a label of that name alone', () => {
+  const csv = samplesCsv([{ labels: { expression: 'a' }, timeMs: 0, value: '1', expression: 'sum(b)' }]);
+  assert.equal(csv, 'time,value,metric,_expression,expression\n1970-01-01T00:00:00.000Z,1,,sum(b),a\n');
+});

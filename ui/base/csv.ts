@@ -8,6 +8,8 @@ export interface CsvSample {
   readonly timeMs: number;
   /** As the API writes it, or the description of a histogram. */
   readonly value: string;
+  /** Only in a result of several expressions, whose rows may have the same labels. */
+  readonly expression?: string | undefined;
 }
 
 function valueCell(text: string): string {
@@ -16,10 +18,14 @@ function valueCell(text: string): string {
 }
 
 export function samplesCsv(samples: readonly CsvSample[]): string {
-  const layout = new CsvLayout([...new Set(samples.flatMap(({ labels }) => Object.keys(labels)))].sort());
-  const lines = samples.map(
-    ({ labels, timeMs, value }) =>
-      `${new Date(Math.round(timeMs)).toISOString()},${valueCell(value)}${layout.rowEnd(Object.entries(labels))}`,
-  );
+  const labelNames = [...new Set(samples.flatMap(({ labels }) => Object.keys(labels)))].sort();
+  let column = 'expression';
+  while (labelNames.includes(column)) column = `_${column}`;
+  const hasExpressions = samples.some(({ expression }) => expression !== undefined);
+  const layout = new CsvLayout(hasExpressions ? [column, ...labelNames] : labelNames);
+  const lines = samples.map(({ labels, timeMs, value, expression }) => {
+    const cells = Object.entries(expression === undefined ? labels : { ...labels, [column]: expression });
+    return `${new Date(Math.round(timeMs)).toISOString()},${valueCell(value)}${layout.rowEnd(cells)}`;
+  });
   return layout.headerLine + lines.join('');
 }

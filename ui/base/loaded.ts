@@ -13,6 +13,8 @@ export interface Loaded<Value> {
 const retryMs = 2_000;
 /** A query that takes long is repeated less often, so that open pages don't keep the node busy. */
 const queryRestFactor = 10;
+/** The same request would fail again. After any other failure, a page that refreshes goes on doing so. */
+const lastingFailures = ['bad_data', 'execution', 'timeout', 'forbidden'];
 
 /**
  * Calls `load` when `key` changes, and ends the call before. `refreshMs`: repeats it that long after each answer, while the page can
@@ -44,7 +46,7 @@ export function useLoaded<Value>(
         setState(({ value }) => ({ value, error: failure, isLoading: false }));
       }
       const isTransient = failure?.type === 'unavailable' || failure?.type === 'unreachable';
-      if (!isTransient && (refreshMs === undefined || failure)) return;
+      if (!isTransient && (refreshMs === undefined || lastingFailures.includes(failure?.type ?? ''))) return;
       const tookMs = performance.now() - startedMs;
       timer = window.setTimeout(repeat, Math.max(isTransient ? retryMs : (refreshMs ?? 0), restFactor * tookMs));
     };

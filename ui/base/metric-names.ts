@@ -8,7 +8,10 @@ export interface MetricMetadata {
 }
 
 /** How long names are kept before they are asked for again. */
-const keptMs = 5 * 60_000;
+export const namesKeptMs = 30_000;
+/** The same for a name that is missing, because its metric may have just begun. */
+export const youngNamesMs = 5_000;
+const metadataKeptMs = 5 * 60_000;
 /** So many types and helps are asked for at once, a megabyte or so; those of other metrics one by one. */
 const metadataMax = 10_000;
 
@@ -77,7 +80,7 @@ function typosBetween(from: string, to: string, max: number): number {
 let names: { readonly promise: Promise<MetricNames>; readonly atMs: number } | undefined;
 
 /** Shared by the editor and the page of metrics. Throws ApiFailure. */
-export function metricNames(ageMsMax = keptMs): Promise<MetricNames> {
+export function metricNames(ageMsMax = namesKeptMs): Promise<MetricNames> {
   if (names && performance.now() - names.atMs < ageMsMax) return names.promise;
   const promise = ask<string[]>('label/__name__/values').then(({ data, warnings }) => new MetricNames(data, warnings));
   names = { promise, atMs: performance.now() };
@@ -91,7 +94,7 @@ let bulk: { readonly promise: Promise<MetadataByMetric>; readonly atMs: number }
 
 /** Of most metrics: enough to describe a list. */
 export function commonMetadata(): Promise<MetadataByMetric> {
-  if (!bulk || performance.now() - bulk.atMs > keptMs) {
+  if (!bulk || performance.now() - bulk.atMs > metadataKeptMs) {
     const promise = ask<MetadataByMetric>('metadata', { limit: metadataMax }).then(({ data }) => data);
     bulk = { promise, atMs: performance.now() };
     promise.catch(() => (bulk = undefined));
@@ -111,7 +114,11 @@ export function metadataOf(name: string): Promise<MetricMetadata | undefined> {
   if (!promise) {
     promise = findMetadata(name);
     single.set(name, promise);
-    promise.catch(() => single.delete(name));
+    // A sender may tell it later.
+    promise.then(
+      (found) => found ?? single.delete(name),
+      () => single.delete(name),
+    );
   }
   return promise;
 }

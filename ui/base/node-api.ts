@@ -117,6 +117,9 @@ async function send(
   }
 }
 
+/** What a proxy responds with while the node is down. */
+const gatewayStatuses = [502, 503, 504];
+
 function parse<Data>(response: Response, text: string): Answer<Data> {
   let envelope: Envelope<Data> | undefined;
   try {
@@ -130,9 +133,10 @@ function parse<Data>(response: Response, text: string): Answer<Data> {
   if (envelope?.errorType !== undefined) {
     throw new ApiFailure(envelope.errorType, (envelope.error ?? '').replace(/^invalid parameter "query": /, ''));
   }
-  const reason = text.slice(0, 300) || response.statusText;
-  throw new ApiFailure(
-    'internal',
-    `This response is not from Timbala, and may come from a proxy: HTTP ${response.status}, ${reason}`,
-  );
+  // A proxy's page is markup, which says no more than its status does.
+  const reason = text.trimStart().startsWith('<') ? response.statusText : text.slice(0, 300);
+  const status = `HTTP ${response.status} ${reason}`.trim();
+  if (gatewayStatuses.includes(response.status))
+    throw new ApiFailure('unreachable', `The node does not respond. It may be restarting: a proxy says ${status}.`);
+  throw new ApiFailure('internal', `This response is not from Timbala, and may come from a proxy: ${status}`);
 }

@@ -29,13 +29,23 @@ const symbols: Readonly<Record<Unit, string>> = { '': '', bytes: 'B', seconds: '
 
 const tables = { '': prefixes, bytes: binaryPrefixes, seconds: timePrefixes } as const;
 
+const digitsMin = 4;
+/** Smaller differences are mostly errors of rounding. */
+const digitsMax = 13;
+
 /** `12.35k`, `0.25`, `1.5 MiB`, `20 ms`. */
-export function shortNumber(value: number, unit: Unit = '', digits = 4): string {
+export function shortNumber(value: number, unit: Unit = '', digits = digitsMin): string {
   if (!Number.isFinite(value)) return Number.isNaN(value) ? 'NaN' : `${value < 0 ? '−' : ''}∞`;
   const size = Math.abs(value);
   const [factor, prefix] = tables[unit].find(([least]) => size >= least * 0.99995) ?? [1, ''];
   const text = String(Number((value / factor).toPrecision(digits))).replaceAll('-', '−');
   return `${text}${unit && ' '}${prefix}${symbols[unit]}`;
+}
+
+/** The digits with which numbers from `min` to `max` can be told apart, such as those of a gauge that rises from 1,000,000 by 1. */
+export function digitsFor(min: number, max: number): number {
+  const digits = Math.floor(Math.log10(Math.max(-min, max) / (max - min))) + 3;
+  return digits > digitsMin && digits <= digitsMax ? digits : digitsMin;
 }
 
 /** Of a metric's name, as Prometheus's conventions have it. */

@@ -39,3 +39,11 @@ test('values are read as the API writes them', () => {
     1e-7,
   ]);
 });
+
+test('a metric with the name of a keyword or a number can be selected', () => {
+  for (const name of ['inf', 'NaN', 'on', 'bool', 'atan2', 'ignoring', 'group_left', 'sum', 'offset', 'by', 'or'])
+    assert.deepEqual(
+      parseSelector(selectorOf({ __name__: name })).map(({ value }) => value),
+      [name],
+    );
+});

@@ -5,7 +5,11 @@ export type Labels = Readonly<Record<string, string>>;
 export interface HistogramValue {
   readonly count: string;
   readonly sum: string;
+  /** Only those that are not empty. `rule` says which of the bounds belong to the bucket. */
+  readonly buckets?: readonly (readonly [rule: number, lower: string, upper: string, count: string])[];
 }
+
+export type SampleValue = string | HistogramValue;
 
 type At<Value> = readonly [timeS: number, value: Value];
 
@@ -47,8 +51,33 @@ export function parseValue(text: string): number {
   return Number(text);
 }
 
-const isPlainName = (name: string): boolean => /^[a-zA-Z_:][a-zA-Z0-9_:]*$/.test(name);
-const isPlainLabel = (name: string): boolean => /^[a-zA-Z_][a-zA-Z0-9_]*$/.test(name);
+/** The floats and the native histograms of a series, by time. */
+export function samplesIn({ value, histogram, values = [], histograms = [] }: Series): At<SampleValue>[] {
+  const only = value ?? histogram;
+  return only ? [only] : [...values, ...histograms].sort(([a], [b]) => a - b);
+}
+
+/** What tables sort by: of a histogram, its count. */
+export const sizeOf = (value: SampleValue): number => parseValue(typeof value === 'string' ? value : value.count) || 0;
+
+export const histogramSummary = ({ count, sum }: HistogramValue): string => `count ${count}, sum ${sum}`;
+
+const brackets = ['(]', '[)', '()', '[]'];
+
+export const bucketTexts = ({ buckets = [] }: HistogramValue): string[] =>
+  buckets.map(
+    ([rule, lower, upper, count]) => `${brackets[rule]?.[0]}${lower}, ${upper}${brackets[rule]?.[1]}: ${count}`,
+  );
+
+export const valueText = (value: SampleValue): string =>
+  typeof value === 'string' ? value : [histogramSummary(value), ...bucketTexts(value)].join(', ');
+
+export const pairsOf = (labels: Labels): string[] => Object.entries(labels).map((pair) => pair.join('='));
+
+/** PromQL reads these as numbers or as parts of operators. */
+const reserved = /^(?:inf|nan|atan2|bool|on|ignoring|group_left|group_right)$/i;
+
+export const isPlainName = (name: string): boolean => /^[a-zA-Z_:][\w:]*$/.test(name) && !reserved.test(name);
 
 /** Characters that can't be seen, or turn around what stands beside them, as escapes that PromQL reads. */
 export const visible = (text: string): string =>
@@ -61,6 +90,9 @@ export const escaped = (text: string): string => visible(text.replace(/["\\]/g, 
 
 /** A string as PromQL reads it. */
 export const quoted = (text: string): string => `"${escaped(text)}"`;
+
+/** The name of a label as PromQL reads it. */
+export const labelText = (name: string): string => (/^[a-zA-Z_]\w*$/.test(name) ? name : quoted(name));
 
 /** Names of pods and containers, and most paths, stay whole. */
 const wholeLengthMax = 80;
@@ -75,9 +107,7 @@ export function endsOf(text: string): readonly [string, string] | undefined {
 export function selectorOf(labels: Labels): string {
   const { [nameLabel]: name, ...others } = labels;
   const isPlain = name === undefined || isPlainName(name);
-  const matchers = Object.entries(others).map(
-    ([label, value]) => `${isPlainLabel(label) ? label : quoted(label)}=${quoted(value)}`,
-  );
+  const matchers = Object.entries(others).map(([label, value]) => `${labelText(label)}=${quoted(value)}`);
   if (!isPlain) matchers.unshift(quoted(name));
   return `${isPlain ? (name ?? '') : ''}${matchers.length > 0 || name === undefined ? `{${matchers.join(', ')}}` : ''}`;
 }

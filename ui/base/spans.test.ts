@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { roughSpan } from './spans.ts';
+import { exactSpan, roughSpan } from './spans.ts';
 
 test('stretches of time are said in the largest unit of which there are two', () => {
   const [second, hour, day] = [1_000, 3_600_000, 86_400_000];
@@ -14,7 +14,12 @@ test('stretches of time are said in the largest unit of which there are two', ()
     [45 * day, '45 days'],
     [240 * day, '8 months'],
     [3 * 365.25 * day, '3 years'],
-    [5_000 * 365.25 * day, '5,000 years'],
+    [5_000 * 365 * day, '5,000 years'],
   ];
   for (const [ms, text] of spans) assert.equal(roughSpan(ms), text);
+});
+
+test('a configured period is said exactly', () => {
+  const days = [930, 75, 365, 1_095, 1.5, 1 / 96].map((count) => exactSpan(count * 86_400_000));
+  assert.deepEqual(days, ['930 days', '75 days', '365 days', '3 years', '36 hours', '15 minutes']);
 });

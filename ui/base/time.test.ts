@@ -34,3 +34,10 @@ test('times are written by the 24-hour clock, and read again', () => {
   assert.equal(formatTime(Number.NaN, 'utc'), 'invalid time');
   assert.equal(zoneName('utc', timeMs), 'UTC');
 });
+
+test('a day that its month does not have is no time', () => {
+  for (const zone of ['utc', 'local'] as const)
+    for (const text of ['2027-02-31', '2027-02-29 10:00', '2027-04-31T10:00:00+02:00', '2027-13-01'])
+      assert.equal(parseTime(text, zone), undefined, text);
+  assert.equal(parseTime('2028-02-29 00:30+02:00', 'utc'), Date.UTC(2028, 1, 28, 22, 30));
+});

@@ -64,7 +64,8 @@ export function parseTime(text: string, zone: TimeZone): number | undefined {
   const timeMs = Date.parse(
     `${date}T${clock.replace(',', '.')}${offset.replace('UTC', 'Z').replace(/(\d\d)(\d\d)$/, '$1:$2')}`,
   );
-  return Number.isNaN(timeMs) ? undefined : timeMs;
+  // `Date` takes 31 February for a day in March.
+  return Number.isNaN(timeMs) || !new Date(`${date}T00:00Z`).toISOString().startsWith(`${date}`) ? undefined : timeMs;
 }
 
 /** `2026-12-19 18:30:05 UTC+01:00`. */

@@ -28,6 +28,9 @@ export const isUnrestricted = (): boolean => isAsked.value && user.value?.series
 /** Whether the pages about the node and the cluster are open to this user. False until that is known. */
 export const seesNode = (): boolean => user.value !== undefined && user.value.isOperator !== false && isUnrestricted();
 
+/** Whether to offer what only the role `admin` may do, such as a delete. False until that is known. */
+export const isAdmin = (): boolean => user.value?.roles.includes('admin') ?? false;
+
 /** Empty: all tenants of the user. Every page and every cache has the data of the earlier choice, so the page is loaded again. */
 export function chooseTenant(tenant: string): void {
   chosenTenant.value = tenant;

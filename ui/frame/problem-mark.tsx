@@ -8,7 +8,7 @@ import { problems, type ProblemsAnswer } from '../base/problems.ts';
 
 const refreshMs = 5_000;
 
-/** A failure is a result, so that it does not end the questions: a proxy may respond with anything while the node is down. */
+/** A failure is a result, which the page Status shows in place of the problems. */
 async function load(signal: AbortSignal): Promise<ProblemsAnswer> {
   try {
     return { page: (await ask<ProblemsPage>('status/problems', {}, signal)).data };

@@ -1,6 +1,6 @@
 // A search and a choice of one state, above a list. Both are kept in the address, so that a link shows the same list.
 import { useEffect, useState } from 'preact/hooks';
-import { useLocation, useSearch } from 'wouter-preact';
+import { useAddress, useAddressChange } from '../base/address.ts';
 
 /** A search may cost a request, and browsers limit how often a page may change its address. */
 const typingPauseMs = 200;
@@ -15,16 +15,8 @@ export interface Filters<State extends string> {
 
 /** `stateName`: the parameter that has the state. */
 export function useFilters<State extends string>(stateName: string, states: readonly State[]): Filters<State> {
-  const [path, navigate] = useLocation();
-  // Only to hear of changes: its text is decoded already, and would be decoded twice.
-  useSearch();
-  const parameters = new URLSearchParams(location.search);
-  const setter = (name: string) => (value: string) => {
-    const next = new URLSearchParams(location.search);
-    if (value === '') next.delete(name);
-    else next.set(name, value);
-    navigate(next.size > 0 ? `${path}?${next}` : path, { replace: true });
-  };
+  const [parameters, change] = [useAddress(), useAddressChange()];
+  const setter = (name: string) => (value: string) => change({ [name]: value }, { replace: true });
   return {
     search: parameters.get('search') ?? '',
     state: states.find((each) => each === parameters.get(stateName)),

@@ -34,10 +34,16 @@ const failures: Readonly<Record<string, readonly [title: string, remedy: string]
   bad_data: ['The request is invalid', ''],
 };
 
-export function FailureNotice({ failure }: { readonly failure: ApiFailure }) {
+interface FailureNoticeProps {
+  readonly failure: ApiFailure;
+  /** The letter of the expression that has failed, if there are several. */
+  readonly badge?: string | undefined;
+}
+
+export function FailureNotice({ failure, badge }: FailureNoticeProps) {
   const [title, remedy] = failures[failure.type] ?? ['Something went wrong', ''];
   return (
-    <Notice kind="error" title={title}>
+    <Notice kind="error" title={badge ? `Expression ${badge}: ${title}` : title}>
       <p class="notice-text">{withManualLinks(failure.message)}</p>
       {remedy && <p>{remedy}</p>}
     </Notice>

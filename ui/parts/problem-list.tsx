@@ -1,5 +1,6 @@
 // Problems, each with the members that have it and its remedy.
 import type { ListedProblem } from '../../src/api/problem-pages.ts';
+import { problems as answer } from '../base/problems.ts';
 import { Notice } from './notice.tsx';
 import { TextToCopy } from './text-to-copy.tsx';
 
@@ -25,4 +26,10 @@ export function ProblemList({ problems }: { readonly problems: readonly ListedPr
       ))}
     </div>
   );
+}
+
+/** For a page that shows what the files configure. It would otherwise look as if a refused file were in effect. */
+export function RefusedFiles() {
+  const refused = answer.value.page?.problems.filter(({ topic }) => topic === 'configuration') ?? [];
+  return refused.length > 0 ? <ProblemList problems={refused} /> : null;
 }

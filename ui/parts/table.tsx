@@ -1,6 +1,7 @@
 // A table that sorts by its columns and takes 10,000 rows: it draws those that can be seen, and more as somebody scrolls.
 import type { ComponentChildren, RefObject } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { hasWords, wordsOf } from '../../src/base/word-search.ts';
 import { useGrowth } from './growth.tsx';
 
 export interface Column<Row> {
@@ -26,6 +27,8 @@ interface TableProps<Row> {
   readonly rows: readonly Row[];
   /** For one of many tables below a common search: it draws so many rows, and more on request, so that the next table is in reach. */
   readonly firstCount?: number;
+  /** Gets the rows that the search has found, in the chosen order. */
+  readonly shownRows?: { current: readonly Row[] };
   rowKey(row: Row): string | number;
 }
 
@@ -37,24 +40,27 @@ interface Order {
   readonly isDescending: boolean;
 }
 
-export function Table<Row>({ label, columns, rows, firstCount, rowKey }: TableProps<Row>) {
+export function Table<Row>({ label, columns, rows, firstCount, shownRows, rowKey }: TableProps<Row>) {
   const { search, setSearch, shown, order, sortBy } = useArrangement(rows, columns);
+  if (shownRows) shownRows.current = shown;
   const [drawnCount, end] = useGrowth(shown.length, firstCount);
   const place = useKeptFocus();
   return (
     <>
-      {firstCount === undefined && rows.length >= searchedRowsMin && columns.some(({ text }) => text) && (
-        <p class="table-search">
-          <input
-            type="search"
-            placeholder="Filter rows"
-            aria-label={`Search in ${label}`}
-            value={search}
-            onInput={({ currentTarget }) => setSearch(currentTarget.value)}
-          />
-          {search !== '' && ` ${shown.length.toLocaleString('en')} of ${rows.length.toLocaleString('en')}`}
-        </p>
-      )}
+      {firstCount === undefined &&
+        (rows.length >= searchedRowsMin || search !== '') &&
+        columns.some(({ text }) => text) && (
+          <p class="table-search">
+            <input
+              type="search"
+              placeholder="Filter rows"
+              aria-label={`Search in ${label}`}
+              value={search}
+              onInput={({ currentTarget }) => setSearch(currentTarget.value)}
+            />
+            {search !== '' && ` ${shown.length.toLocaleString('en')} of ${rows.length.toLocaleString('en')}`}
+          </p>
+        )}
       <div ref={place} class="table-place">
         <table aria-label={label} aria-rowcount={rows.length + 1}>
           <thead>
@@ -100,13 +106,15 @@ function useArrangement<Row>(rows: readonly Row[], columns: readonly Column<Row>
   const [order, setOrder] = useState<Order>();
   const [search, setSearch] = useState('');
   const found = useMemo(() => {
-    const words = search.toLowerCase().split(/\s+/).filter(Boolean);
+    const words = wordsOf(search);
     const searched = columns.flatMap(({ text }) => text ?? []);
     if (words.length === 0) return rows;
-    return rows.filter((row) => {
-      const texts = searched.map((text) => text(row).toLowerCase()).join('\n');
-      return words.every((word) => texts.includes(word));
-    });
+    return rows.filter((row) =>
+      hasWords(
+        searched.map((text) => text(row)),
+        words,
+      ),
+    );
   }, [rows, search]);
   const shown = useMemo(() => {
     const compare = order && columns[order.column]?.compare;

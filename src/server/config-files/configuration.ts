@@ -240,10 +240,15 @@ export class NodeConfiguration {
     const fileName = this.#options.path ?? 'a file for --config-file';
     if (this.#mistake !== '') {
       const meanwhile = this.#refusal
-        ? 'the previous configuration stays in effect, and this node might fail to restart'
+        ? 'the previous configuration stays in effect, with its rules and jobs, and this node might fail to restart'
         : 'only the rest of it is in effect';
       const remedy = `Correct the file. Until then ${meanwhile}.`;
-      problems.push({ level: 'error', what: `The configuration has an error: ${this.#mistake}.`, remedy });
+      problems.push({
+        level: 'error',
+        topic: 'configuration',
+        what: `The configuration has an error: ${this.#mistake}.`,
+        remedy,
+      });
     }
     for (const warning of warnings)
       problems.push({ level: 'warning', what: `A setting has no effect: ${warning}.`, remedy: 'Correct the file.' });

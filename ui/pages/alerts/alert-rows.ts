@@ -1,6 +1,7 @@
 // Which alerting rules the page lists, with which of their alerts, and in which order.
 import type { ShownAlertingRule, ShownGroup } from '../../../src/api/rule-pages.ts';
-import { hasWords, pairsOf, wordsOf } from '../../base/search.ts';
+import { hasWords, wordsOf } from '../../../src/base/word-search.ts';
+import { pairsOf } from '../../base/series.ts';
 
 /** The most urgent first. A rule may be in several: one that fails keeps its alerts. */
 export const alertStates = ['firing', 'pending', 'failing', 'inactive'] as const;

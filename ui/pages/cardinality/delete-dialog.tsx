@@ -37,7 +37,7 @@ export function DeleteDialog({ selector, rangeS, onDeleted, onClose }: DeleteDia
   const { value, error, isLoading } = useLoaded(`${selector} ${isAll}`, (signal) =>
     askByForm<DeletePreview>('admin/tsdb/delete_series/preview', parameters, signal),
   );
-  const preview = isLoading ? undefined : value;
+  const preview = isLoading || error ? undefined : value;
   const run = async (): Promise<void> => {
     setOutcome('running');
     try {

@@ -1,44 +1,48 @@
 // Which metrics and labels cost series and disk, and what has grown since the day before. A click narrows down, as far as to what one
 // might want to delete.
 import { useState } from 'preact/hooks';
-import { useLocation, useSearch } from 'wouter-preact';
+import { labelParameter, labelsIn, useAddress, useAddressChange } from '../../base/address.ts';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask, nodeNowMs } from '../../base/node-api.ts';
-import { nameLabel, quoted, selectorOf, visible, withoutLabels } from '../../base/series.ts';
-import { formatDuration } from '../../base/time.ts';
-import { isUnrestricted } from '../../base/user.ts';
+import { nameLabel, quoted, selectorOf, visible } from '../../base/series.ts';
+import { formatDuration, parseDuration } from '../../base/time.ts';
+import { isAdmin, isUnrestricted } from '../../base/user.ts';
+import { firstClick } from '../../parts/clicks.ts';
+import { SearchField } from '../../parts/filters.tsx';
 import { Annotations, FailureNotice } from '../../parts/notice.tsx';
 import { ActiveSeries } from './active-series.tsx';
-import { type CardinalityState, readAddress, writeAddress } from './address.ts';
 import { type Cardinality, changeText, counted, rounded } from './cardinality.ts';
 import { DeleteDialog } from './delete-dialog.tsx';
 import { LabelTable, MetricTable, PairTable } from './tables.tsx';
 import { Usage } from './usage.tsx';
 
 const rangesS = [900, 3_600, 21_600, 86_400, 604_800, 2_592_000];
+const rangeDefaultS = 3_600;
+/** Of each list. A search finds the rest. */
 const rowsMax = 50;
 
 export default function CardinalityPage() {
-  const [, navigate] = useLocation();
-  const state = readAddress(useSearch());
-  const change = (changed: Partial<CardinalityState>): void => {
-    const address = writeAddress({ ...state, ...changed }, location.search);
-    navigate(`/cardinality${address && `?${address}`}`);
-  };
+  const [address, change] = [useAddress(), useAddressChange()];
+  const filters = labelsIn(address);
+  /** The label whose values are listed; '': those of all labels. */
+  const label = address.get('values_of') ?? '';
+  const search = address.get('find') ?? '';
+  const rangeS = parseDuration(address.get('range') ?? '') ?? rangeDefaultS;
+  const sort = address.get('sort') === 'growth' ? 'growth' : 'series';
   const [isDeleting, setIsDeleting] = useState(false);
   /** Counts what was deleted here: all is counted anew then. */
   const [deletesCount, setDeletesCount] = useState(0);
-  const { filters, label, rangeS, sort } = state;
   const isNarrowed = Object.keys(filters).length > 0;
   const selector = isNarrowed ? selectorOf(filters) : undefined;
-  const { value, error, isLoading } = useLoaded(`${writeAddress(state)} ${deletesCount}`, async (signal) => {
+  const key = JSON.stringify([selector, label, search, rangeS, sort, deletesCount]);
+  const { value, error, isLoading } = useLoaded(key, async (signal) => {
     const end = nodeNowMs() / 1000;
-    const parameters = { start: end - rangeS, end, sort, label, limit: rowsMax, 'match[]': selector ?? [] };
+    const parameters = { start: end - rangeS, end, sort, label, search, limit: rowsMax, 'match[]': selector ?? [] };
     const { data, warnings, infos } = await ask<Cardinality>('cardinality', parameters, signal);
     return { data: rounded(data), warnings, infos };
   });
   const narrow = (name: string, labelValue: string): void =>
-    change({ filters: { ...filters, [name]: labelValue }, label: '' });
+    change({ [labelParameter(name)]: labelValue, values_of: '', find: '' });
   return (
     <>
       <h1>Cardinality</h1>
@@ -47,8 +51,13 @@ export default function CardinalityPage() {
       <div class="cardinality-head">
         <h2>Stored series</h2>
         <div class="range">
+          <SearchField
+            label="Find a metric, label or value"
+            placeholder="Find a name or value"
+            filters={{ search, setSearch: (find) => change({ find }, { replace: true }) }}
+          />
           <div class="joined" role="group" aria-label="Order">
-            <button type="button" aria-pressed={sort === 'series'} onClick={() => change({ sort: 'series' })}>
+            <button type="button" aria-pressed={sort === 'series'} onClick={() => change({ sort: '' })}>
               Largest
             </button>
             <button type="button" aria-pressed={sort === 'growth'} onClick={() => change({ sort: 'growth' })}>
@@ -58,7 +67,7 @@ export default function CardinalityPage() {
           <select
             aria-label="Range"
             value={String(rangeS)}
-            onChange={({ currentTarget }) => change({ rangeS: Number(currentTarget.value) })}
+            onChange={({ currentTarget }) => change({ range: formatDuration(Number(currentTarget.value)) })}
           >
             {[...new Set([...rangesS, rangeS])].map((each) => (
               <option key={each} value={String(each)}>
@@ -66,7 +75,7 @@ export default function CardinalityPage() {
               </option>
             ))}
           </select>
-          {isUnrestricted() && (
+          {isAdmin() && (
             <button
               type="button"
               disabled={!isNarrowed}
@@ -81,7 +90,7 @@ export default function CardinalityPage() {
       <ul class="cardinality-filters" aria-label="Narrowed down to">
         {Object.entries(filters).map(([name, labelValue]) => (
           <li key={name}>
-            <button type="button" onClick={() => change({ filters: withoutLabels(filters, { [name]: '' }) })}>
+            <button type="button" onClick={firstClick(() => change({ [labelParameter(name)]: '' }))}>
               <bdi class="series-name">
                 {name === nameLabel ? visible(labelValue) : `${visible(name)}=${quoted(labelValue)}`}
               </bdi>
@@ -108,14 +117,21 @@ export default function CardinalityPage() {
               {!(nameLabel in filters) && (
                 <MetricTable cardinality={value.data} onChoose={(metric) => narrow(nameLabel, metric)} />
               )}
-              <LabelTable cardinality={value.data} onChoose={(name) => change({ label: name })} />
-              <PairTable cardinality={value.data} label={label} onChoose={narrow} onAll={() => change({ label: '' })} />
+              <LabelTable cardinality={value.data} onChoose={(name) => change({ values_of: name, find: '' })} />
+              <PairTable
+                cardinality={value.data}
+                label={label}
+                onChoose={narrow}
+                onAll={() => change({ values_of: '' })}
+              />
             </div>
           )}
         </div>
       )}
       {isDeleting && selector !== undefined && (
         <DeleteDialog
+          // Back may change the page below the dialog. What was confirmed for one selector does not hold for the next.
+          key={`${selector} ${rangeS}`}
           selector={selector}
           rangeS={rangeS}
           onDeleted={() => setDeletesCount((count) => count + 1)}

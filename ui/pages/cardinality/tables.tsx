@@ -51,7 +51,6 @@ export function MetricTable({ cardinality, onChoose }: TableProps<(metric: strin
     {
       title: 'Metric',
       cell: ({ metric }) => <Choice onChoose={() => onChoose(metric)}>{visible(metric)}</Choice>,
-      text: ({ metric }) => metric,
     },
     seriesColumn(cardinality.seriesCount),
     changeColumn(),
@@ -69,7 +68,6 @@ export function LabelTable({ cardinality, onChoose }: TableProps<(label: string)
     {
       title: 'Label',
       cell: ({ label }) => <Choice onChoose={() => onChoose(label)}>{visible(label)}</Choice>,
-      text: ({ label }) => label,
     },
     {
       title: 'Values',
@@ -115,7 +113,6 @@ export function PairTable({ cardinality, label, onChoose, onAll }: PairTableProp
           "<ShortText text={row.value} show={escaped} isInControl />"
         </Choice>
       ),
-      text: (row) => `${row.label} ${row.value}`,
     },
     seriesColumn(cardinality.seriesCount),
     changeColumn(),

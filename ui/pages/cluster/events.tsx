@@ -1,5 +1,6 @@
 // What is wrong or under way, the worst first: what happened, what is at risk, what the cluster does about it, and what to do.
 import { roughSpan } from '../../base/spans.ts';
+import { isAdmin } from '../../base/user.ts';
 import type { ShownEvent } from '../../../src/api/status-pages.ts';
 import { withManualLinks } from '../../parts/manual-links.tsx';
 import type { Farewell } from './farewell.tsx';
@@ -28,7 +29,7 @@ export function Events({ events, onFarewell }: EventsProps) {
             {event.remedy && (
               <p class="cluster-remedy">
                 {withManualLinks(event.remedy)}{' '}
-                {event.advisesRemoval && node && (
+                {event.advisesRemoval && node && isAdmin() && (
                   <button type="button" onClick={() => onFarewell({ kind: 'remove', node })}>
                     Remove …
                   </button>

@@ -23,7 +23,7 @@ export default function ClusterPage() {
       {error && value && <OtherPages status={value} />}
       {!value && !error && <p class="result-empty">Loading …</p>}
       {value && (
-        <div class={error ? 'cluster-outdated' : ''}>
+        <div class={error ? 'last-response' : ''}>
           <Headline status={value} />
           {value.hindrance && <Notice kind="error" title={`This node is not ready: ${value.hindrance}.`} />}
           <Events events={value.events} onFarewell={setFarewell} />

@@ -1,8 +1,9 @@
 // The search for a metric: answers with every letter, also among 100,000 names.
 import { useEffect, useState } from 'preact/hooks';
-import { Link, useLocation, useSearch } from 'wouter-preact';
+import { Link } from 'wouter-preact';
+import { useAddress, useAddressChange } from '../../base/address.ts';
 import { useLoaded } from '../../base/loaded.ts';
-import { commonMetadata, metadataNames, metricNames } from '../../base/metric-names.ts';
+import { commonMetadata, metadataNames, metricNames, namesKeptMs, youngNamesMs } from '../../base/metric-names.ts';
 import { visible } from '../../base/series.ts';
 import { Annotations, FailureNotice } from '../../parts/notice.tsx';
 import { useGrowth } from '../../parts/growth.tsx';
@@ -12,11 +13,11 @@ const shownMax = 2_000;
 export const metricAddress = (name: string): string => `/metrics-explorer?${new URLSearchParams({ metric: name })}`;
 
 export function MetricList() {
-  const [, navigate] = useLocation();
-  const address = new URLSearchParams(useSearch()).get('search') ?? '';
+  const change = useAddressChange();
+  const address = useAddress().get('search') ?? '';
   const [search, setSearch] = useState(address);
   useEffect(() => setSearch(address), [address]);
-  const { value: names, error } = useLoaded('names', () => metricNames());
+  const { value: names, error } = useLoaded('names', () => metricNames(youngNamesMs), namesKeptMs);
   const { value: metadata } = useLoaded('metadata', commonMetadata);
   const { found, count } = names?.search(search, shownMax) ?? { found: [], count: 0 };
   const [drawnCount, end] = useGrowth(found.length);
@@ -32,10 +33,7 @@ export function MetricList() {
           value={search}
           onInput={({ currentTarget }) => {
             setSearch(currentTarget.value);
-            const text = new URLSearchParams(
-              currentTarget.value === '' ? {} : { search: currentTarget.value },
-            ).toString();
-            navigate(`/metrics-explorer${text && `?${text}`}`, { replace: true });
+            change({ search: currentTarget.value }, { replace: true });
           }}
         />
         <span role="status" class="quiet-text">

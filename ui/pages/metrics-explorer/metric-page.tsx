@@ -1,11 +1,12 @@
 // One metric: what its sender says of it, a graph that suits its type, and its labels, by which the graph can be narrowed or split.
 import { useState } from 'preact/hooks';
 import { Link, useLocation } from 'wouter-preact';
+import { labelParameter, labelsIn, useAddress, useAddressChange } from '../../base/address.ts';
 import { useLoaded } from '../../base/loaded.ts';
 import { metadataOf } from '../../base/metric-names.ts';
 import { ask, nodeNowMs } from '../../base/node-api.ts';
-import { type Labels, nameLabel, previewLabel, selectorOf, visible, withoutLabels } from '../../base/series.ts';
-import { formatDuration } from '../../base/time.ts';
+import { type Labels, nameLabel, previewLabel, selectorOf, visible } from '../../base/series.ts';
+import { formatDuration, parseDuration } from '../../base/time.ts';
 import { Annotations, FailureNotice } from '../../parts/notice.tsx';
 import { QueryGraph } from '../../parts/results/query-graph.tsx';
 import { writeAddress } from '../query/address.ts';
@@ -13,16 +14,18 @@ import { ShortText } from '../../parts/series-name.tsx';
 import { type LabelSummary, summarizeLabels } from './label-values.ts';
 import { type Suited, suitedQueries } from './suited-queries.ts';
 
-const rangesS = [900, 3_600, 21_600, 86_400, 604_800, 2_592_000];
+const rangesS = [900, 3_600, 21_600, 86_400, 604_800, 2_592_000, 31_536_000];
+const rangeDefaultS = 3_600;
 /** Labels are counted of this many series. */
 const seriesMax = 10_000;
 const valuesShownMax = 12;
 const refreshMs = 15_000;
 
 export function MetricPage({ name }: { readonly name: string }) {
-  const [rangeS, setRangeS] = useState(3_600);
-  const [filters, setFilters] = useState<Labels>({});
-  const [splitBy, setSplitBy] = useState('');
+  const [address, change] = [useAddress(), useAddressChange()];
+  const rangeS = parseDuration(address.get('range') ?? '') ?? rangeDefaultS;
+  const filters = labelsIn(address);
+  const splitBy = address.get('split_by') ?? '';
   const { value: metadata } = useLoaded(`metadata ${name}`, () => metadataOf(name));
   // Somebody who looks at a metric before dropping it must not make it count as read.
   const previewFilters = { ...filters, [previewLabel]: '' };
@@ -39,9 +42,7 @@ export function MetricPage({ name }: { readonly name: string }) {
     };
   });
   const toggleFilter = (label: string, labelValue: string): void =>
-    setFilters(
-      filters[label] === labelValue ? withoutLabels(filters, { [label]: '' }) : { ...filters, [label]: labelValue },
-    );
+    change({ [labelParameter(label)]: filters[label] === labelValue ? '' : labelValue });
   const facts = { name, metadata, seriesCount: value?.seriesCount ?? 0, splitBy };
   const suited = suitedQueries({ ...facts, filters });
   const preview = suitedQueries({ ...facts, filters: previewFilters });
@@ -60,24 +61,23 @@ export function MetricPage({ name }: { readonly name: string }) {
       </p>
       {error && <FailureNotice failure={error} />}
       {value && !value.isCut && <Annotations warnings={value.warnings} infos={[]} />}
+      <GraphHead
+        suited={suited}
+        rangeS={rangeS}
+        onRange={(chosenS) => change({ range: formatDuration(chosenS) })}
+        labels={value?.labels ?? []}
+        splitBy={splitBy}
+        onSplit={(label) => change({ split_by: label })}
+      />
       {value && value.seriesCount > 0 && (
-        <>
-          <GraphHead
-            suited={suited}
-            rangeS={rangeS}
-            onRange={setRangeS}
-            labels={value.labels}
-            splitBy={splitBy}
-            onSplit={setSplitBy}
-          />
-          <QueryGraph
-            expressions={preview.expressions}
-            names={suited.expressions}
-            rangeS={rangeS}
-            unit={suited.unit}
-            refreshMs={refreshMs}
-          />
-        </>
+        <QueryGraph
+          expressions={preview.expressions}
+          names={suited.expressions}
+          rangeS={rangeS}
+          unit={suited.unit}
+          refreshMs={refreshMs}
+          empty="No step of this graph has a value. A shorter range has smaller steps, and a rate needs two samples."
+        />
       )}
       {value?.seriesCount === 0 && (
         <p class="result-empty">
@@ -86,7 +86,12 @@ export function MetricPage({ name }: { readonly name: string }) {
       )}
       {value && (
         <LabelTable
-          labels={value.labels}
+          // A filter that leaves no series must stay in sight, so that it can be removed.
+          labels={
+            value.seriesCount > 0
+              ? value.labels
+              : Object.entries(filters).map(([label, chosen]) => ({ name: label, values: [[chosen, 0]] }))
+          }
           filters={filters}
           onToggle={toggleFilter}
           seriesCount={value.seriesCount}
@@ -121,7 +126,7 @@ function GraphHead({ suited, rangeS, onRange, labels, splitBy, onSplit }: GraphH
           <select value={splitBy} onChange={({ currentTarget }) => onSplit(currentTarget.value)}>
             <option value="">nothing</option>
             {labels
-              .filter(({ name, values }) => values.length > 1 && name !== 'le')
+              .filter(({ name, values }) => name === splitBy || (values.length > 1 && name !== 'le'))
               .map(({ name }) => (
                 <option key={name} value={name}>
                   {name}
@@ -134,7 +139,7 @@ function GraphHead({ suited, rangeS, onRange, labels, splitBy, onSplit }: GraphH
           value={String(rangeS)}
           onChange={({ currentTarget }) => onRange(Number(currentTarget.value))}
         >
-          {rangesS.map((each) => (
+          {[...new Set([...rangesS, rangeS])].map((each) => (
             <option key={each} value={String(each)}>
               {formatDuration(each)}
             </option>

@@ -1,7 +1,7 @@
 // Which graph suits a metric: by the type that its sender told, else by its name.
 import type { MetricMetadata } from '../../base/metric-names.ts';
 import { type Unit, unitOf } from '../../base/numbers.ts';
-import { type Labels, nameLabel, quoted, selectorOf } from '../../base/series.ts';
+import { type Labels, labelText, nameLabel, selectorOf } from '../../base/series.ts';
 
 export interface Suited {
   /** What the graph shows, in words. */
@@ -36,18 +36,15 @@ function kindOf(name: string, type: string | undefined): Kind {
   return isUnknown && (isPart || name.endsWith('_total')) ? 'counter' : 'gauge';
 }
 
-/** As PromQL groups by it. */
-const labelName = (name: string): string => (/^[a-zA-Z_]\w*$/.test(name) ? name : quoted(name));
-
 export function suitedQueries({ name, metadata, seriesCount, filters, splitBy }: MetricFacts): Suited {
   const selector = selectorOf({ [nameLabel]: name, ...filters });
-  const by = splitBy === '' ? '' : ` by (${labelName(splitBy)})`;
+  const by = splitBy === '' ? '' : ` by (${labelText(splitBy)})`;
   const split = splitBy === '' ? '' : `, by ${splitBy}`;
   const limited = (expression: string): string => (splitBy === '' ? expression : `topk(${linesMax}, ${expression})`);
   const unit = unitOf(name);
   const kind = kindOf(name, metadata?.type);
   if (kind === 'buckets' || kind === 'histogram') {
-    const labels = [kind === 'buckets' ? 'le' : '', splitBy === '' ? '' : labelName(splitBy)].filter(Boolean);
+    const labels = [kind === 'buckets' ? 'le' : '', splitBy === '' ? '' : labelText(splitBy)].filter(Boolean);
     const grouping = labels.length === 0 ? '' : ` by (${labels.join(', ')})`;
     const quantile = (each: number): string => `histogram_quantile(${each}, sum${grouping} (rate(${selector}[5m])))`;
     return splitBy === ''

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { emptyPanel, readAddress, writeAddress } from './address.ts';
+import { emptyPanel, readAddress as readParameters, writeAddress } from './address.ts';
+
+const readAddress = (search: string) => readParameters(new URLSearchParams(search));
 
 test('links of Prometheus 2 and 3 are understood', () => {
   const old = readAddress(

@@ -42,8 +42,7 @@ function panelOf(get: (name: string) => string): QueryState {
 }
 
 /** At least one panel. */
-export function readAddress(search: string): QueryState[] {
-  const parameters = new URLSearchParams(search);
+export function readAddress(parameters: URLSearchParams): QueryState[] {
   const panels: QueryState[] = [];
   for (let index = 0; index === 0 || parameters.has(`g${index}.expr`); index++) {
     const get = (name: string): string => parameters.get(`g${index}.${name}`) ?? '';

@@ -80,7 +80,7 @@ export default function ExplainView({ state: { expressions, rangeS, endMs, stepS
 
 function Explanation({ explained }: { readonly explained: Explained }) {
   const { badge, expression, failure, parts, selectTime, waitTime, reads, spans } = explained;
-  if (failure) return <FailureNotice failure={failure} />;
+  if (failure) return <FailureNotice failure={failure} badge={badge} />;
   const rows = partRows(parts);
   const longestS = Math.max(0, ...parts.map(({ totalTime }) => totalTime));
   const waited = waitedText(waitTime, (seconds) => shortNumber(seconds, 'seconds', 3));

@@ -1,8 +1,10 @@
 // The editors, one below the other, and what can be done with all of them.
 import type { ComponentChildren } from 'preact';
 import { useId, useRef } from 'preact/hooks';
-import { ask } from '../../base/node-api.ts';
+import { askByForm } from '../../base/node-api.ts';
+import { firstClick } from '../../parts/clicks.ts';
 import { ExpressionEditor } from '../../parts/editor/editor.tsx';
+import { commentsOf } from '../../parts/editor/selectors.ts';
 import { badgeOf } from '../../parts/results/runs.ts';
 import { type Draft, recent, remember, replacedDrafts, textsOf, withDraft } from './drafts.ts';
 
@@ -18,7 +20,8 @@ export function Expressions({ drafts, onChange, onRun, children }: ExpressionsPr
   const format = async (): Promise<void> => {
     const formatted = drafts.map(async ({ text }) => {
       try {
-        return (await ask<string>('format_query', { query: text })).data;
+        // The node drops comments, as Prometheus does, so they are put above the expression.
+        return [...commentsOf(text), (await askByForm<string>('format_query', { query: text })).data].join('\n');
       } catch {
         // What the node does not understand stays as it is; running it says why.
         return text;
@@ -49,7 +52,7 @@ export function Expressions({ drafts, onChange, onRun, children }: ExpressionsPr
                 type="button"
                 class="quiet"
                 aria-label={`Remove expression ${badge}`}
-                onClick={() => onChange(drafts.filter((each) => each.id !== id))}
+                onClick={firstClick(() => onChange(drafts.filter((each) => each.id !== id)))}
               >
                 ✕
               </button>

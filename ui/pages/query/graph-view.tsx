@@ -16,7 +16,7 @@ export function GraphView({ state, isExample, ...others }: ViewProps) {
       isStacked={isStacked}
       showsExemplars={showsExemplars}
       startsWithData={isExample}
-      empty={<NothingFound expressions={expressions} />}
+      empty={<NothingFound state={state} />}
       {...others}
     />
   );

@@ -2,6 +2,7 @@
 import { unitOf } from '../../base/numbers.ts';
 import { timesOf } from '../../base/time-window.ts';
 import { formatDuration } from '../../base/time.ts';
+import { metricsOf } from '../../parts/editor/selectors.ts';
 import { heatRows } from '../../parts/graph/heat.ts';
 import { Heatmap } from '../../parts/graph/heatmap.tsx';
 import { Notice } from '../../parts/notice.tsx';
@@ -14,17 +15,16 @@ import type { ViewProps } from './view-props.ts';
 const seriesMax = 10_000;
 
 /** Of what an expression is about: `rate(request_duration_seconds_bucket[5m])` counts seconds. */
-const unitWithin = (expression: string) => unitOf(/[\w:]+(?=_bucket\b)/.exec(expression)?.[0] ?? '');
+const unitWithin = (expression: string) => unitOf(metricsOf(expression)[0] ?? '');
 
 export default function HeatmapView({ state, runsCount, refreshMs }: ViewProps) {
-  const { expressions } = state;
   const loaded = useRangeRun({ ...state, runsCount, refreshMs }, seriesMax);
   return (
     <Result
       loaded={loaded}
       summary={({ outcomes }) => countOf(seriesCount(outcomes), 'series')}
       detail={({ frame }) => `with a step of ${formatDuration(frame.stepS)}`}
-      empty={<NothingFound expressions={expressions} />}
+      empty={<NothingFound state={state} />}
       samplesOf={samplesOf}
     >
       {({ frame, outcomes }) =>
@@ -40,7 +40,8 @@ export default function HeatmapView({ state, runsCount, refreshMs }: ViewProps) 
               )}
               {rows.length === 0 ? (
                 <Notice kind="info" title="The result has no histogram buckets">
-                  A heatmap needs series with an le label, such as those of sum by (le) (rate(…_bucket[5m])).
+                  A heatmap needs native histograms that have observations, or series with an le label, such as those of
+                  sum by (le) (rate(…_bucket[5m])).
                 </Notice>
               ) : (
                 <Heatmap label={`Heatmap of ${expression}`} timesS={timesS} rows={rows} unit={unitWithin(expression)} />

@@ -1,7 +1,8 @@
 // The start page: panels of queries, one below the other. What is shown stands in the address, so a link, a bookmark and the browser's Back
 // button bring it again.
 import { useMemo, useState } from 'preact/hooks';
-import { useLocation, useSearch } from 'wouter-preact';
+import { useLocation } from 'wouter-preact';
+import { useAddress } from '../../base/address.ts';
 import { useTitle } from '../../base/title.ts';
 import { emptyPanel, type QueryState, readAddress, writeAddress } from './address.ts';
 import { Connect } from './connect.tsx';
@@ -18,11 +19,11 @@ interface Slot {
 }
 
 export default function QueryPage() {
-  const search = useSearch();
+  const parameters = useAddress();
   const [, navigate] = useLocation();
-  const address = useMemo(() => readAddress(search), [search]);
+  const address = useMemo(() => readAddress(parameters), [parameters]);
   // An empty panel of the address may have text that was not run yet, which the example must not replace.
-  const isExample = address.length === 1 && !new URLSearchParams(search).has('g0.expr');
+  const isExample = address.length === 1 && !parameters.has('g0.expr');
   const panels = isExample ? address.map((panel) => ({ ...panel, ...example })) : address;
   useTitle((isExample ? '' : panels.flatMap(({ expressions }) => expressions).join(', ')) || 'Query');
   const [knownSlots, setSlots] = useState<readonly Slot[]>([]);
@@ -57,7 +58,7 @@ export default function QueryPage() {
           />
         </section>
       ))}
-      <Connect asked={`${slots.map(({ runsCount }) => runsCount).join()} ${search}`} />
+      <Connect asked={`${slots.map(({ runsCount }) => runsCount).join()} ${parameters}`} />
     </>
   );
 }

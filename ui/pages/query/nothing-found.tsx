@@ -1,71 +1,101 @@
-// Stands where a query has no result, and looks for the reason: most often a name is misspelt.
+// Stands where a query has no result, and says why.
 import { useContext } from 'preact/hooks';
 import { useLoaded } from '../../base/loaded.ts';
-import { metricNames } from '../../base/metric-names.ts';
+import { nodeNowMs } from '../../base/node-api.ts';
+import { visible } from '../../base/series.ts';
 import { zone } from '../../base/settings.ts';
+import { windowOf } from '../../base/time-window.ts';
 import { zonedTime } from '../../base/time.ts';
-import { metricsOf } from '../../parts/editor/selectors.ts';
+import { selectionsOf } from '../../parts/editor/selectors.ts';
+import type { QueryState } from './address.ts';
+import { type EmptyReason, emptyReason, type Misspelling } from './empty-reason.ts';
 import { PanelChange } from './view-props.ts';
 
-const meantMax = 3;
-/** A metric may have begun since the editor asked for the names. */
-const namesAgeMsMax = 5_000;
+/** Each costs a few requests. */
+const selectorsMax = 8;
 
-interface Unknown {
-  readonly name: string;
-  /** Names that there are, and that are spelt much like it. */
-  readonly meant: readonly string[];
-}
+const advice = {
+  never: 'has never had a series. Each of its matchers must hold, so try fewer.',
+  'other-time': 'has series, but not in this time range. Try a longer range, or another end.',
+  'between-steps': 'has samples in this range, but they lie between two steps. Try a shorter range, or a smaller step.',
+} as const;
 
 interface NothingFoundProps {
-  /** All of the panel. */
-  readonly expressions: readonly string[];
+  readonly state: QueryState;
   /** The time that was asked for; undefined for a range. */
   readonly instantMs?: number | undefined;
 }
 
-export function NothingFound({ expressions, instantMs }: NothingFoundProps) {
+interface Finding {
+  /** The index of the expression. */
+  readonly index: number;
+  readonly selector: string;
+  readonly reason: EmptyReason;
+}
+
+export function NothingFound({ state: { expressions, rangeS, endMs, stepS }, instantMs }: NothingFoundProps) {
   const change = useContext(PanelChange);
-  const { value: unknown } = useLoaded(expressions.join('\n'), async (): Promise<Unknown[]> => {
-    const names = await metricNames(namesAgeMsMax);
-    const written = [...new Set(expressions.flatMap(metricsOf))].filter((name) => !names.names.includes(name));
-    return written.map((name) => ({ name, meant: names.meantBy(name, meantMax) }));
+  const key = JSON.stringify([expressions, rangeS, endMs, stepS]);
+  const { value, isLoading, error } = useLoaded(key, (signal): Promise<Finding[]> => {
+    const steps = windowOf(rangeS, (endMs ?? nodeNowMs()) / 1000, stepS);
+    const all = expressions.flatMap((text, index) => selectionsOf(text).map((selection) => ({ index, selection })));
+    return Promise.all(
+      all.slice(0, selectorsMax).map(async ({ index, selection }) => ({
+        index,
+        selector: selection.selector,
+        reason: await emptyReason(selection, steps, signal),
+      })),
+    );
   });
-  const replace = (name: string, meant: string): void => {
-    // A name of a metric has no character that means something else here. It may be a part of others.
-    const whole = new RegExp(String.raw`(?<![\w:])${name}(?![\w:])`, 'g');
-    change({ expressions: expressions.map((text) => text.replace(whole, () => meant)) });
-  };
-  const showGraph = (): void => change({ view: 'graph' });
+  const findings = isLoading || error ? undefined : value;
+  const isInRange = findings?.every(({ reason }) => reason.kind === 'matches' || reason.kind === 'between-steps');
+  const replace = (index: number, { written }: Misspelling, meant: string): void =>
+    change({ expressions: expressions.with(index, written.replacedBy(meant)) });
   return (
     <>
       <strong>No series match.</strong>
-      {unknown?.map(({ name, meant }) => (
-        <p key={name}>
-          There is no metric <bdi class="series-name">{name}</bdi>.{meant.length > 0 && ' Did you mean '}
-          {meant.map((each, index) => (
-            <span key={each}>
-              {index > 0 && ' or '}
-              <button type="button" class="link series-name" onClick={() => replace(name, each)}>
-                {each}
-              </button>
-            </span>
-          ))}
-          {meant.length > 0 && '?'}
-        </p>
-      ))}
-      {unknown?.length === 0 && instantMs === undefined && (
-        <p>There is no result in this time range. A longer range may have one.</p>
-      )}
-      {unknown?.length === 0 && instantMs !== undefined && (
+      {instantMs !== undefined && isInRange ? (
         <p>
           The table shows an instant query at {zonedTime(instantMs, zone.value)}. Series that ended before it are not
           shown.{' '}
-          <button type="button" class="link" onClick={showGraph}>
+          <button type="button" class="link" onClick={() => change({ view: 'graph' })}>
             Show the whole range
           </button>
         </p>
+      ) : (
+        findings?.map(({ index, selector, reason }) =>
+          'written' in reason ? (
+            <Misspelt {...reason} onChoose={(meant) => replace(index, reason, meant)} />
+          ) : (
+            reason.kind !== 'matches' && (
+              <p>
+                <bdi class="series-name">{selector}</bdi> {advice[reason.kind]}
+              </p>
+            )
+          ),
+        )
+      )}
+      {instantMs === undefined && findings?.every(({ reason }) => reason.kind === 'matches') && (
+        <p>The selectors have series, but the rest of the expression leaves none. Explain shows where they are lost.</p>
       )}
     </>
+  );
+}
+
+function Misspelt({ kind, written, meant, onChoose }: Misspelling & { readonly onChoose: (meant: string) => void }) {
+  return (
+    <p>
+      {kind === 'metric' ? 'There is no metric' : `No such series has the ${kind}`}{' '}
+      <bdi class="series-name">{visible(written.text)}</bdi>.{meant.length > 0 && ' Did you mean '}
+      {meant.map((each, index) => (
+        <span key={each}>
+          {index > 0 && ' or '}
+          <button type="button" class="link series-name" onClick={() => onChoose(each)}>
+            {visible(each)}
+          </button>
+        </span>
+      ))}
+      {meant.length > 0 && '?'}
+    </p>
   );
 }

@@ -1,6 +1,7 @@
 // One panel of the start page: expressions, the time that they are asked for, and a view of the results.
 import { useState } from 'preact/hooks';
 import { stepFor } from '../../base/time-window.ts';
+import { firstClick } from '../../parts/clicks.ts';
 import type { QueryState } from './address.ts';
 import { remember, textsOf, useDrafts } from './drafts.ts';
 import { Expressions } from './expressions.tsx';
@@ -45,7 +46,7 @@ export function Panel({ state, isExample, runsCount, onChange, onAdd, onRemove }
           Add panel
         </button>
         {onRemove && (
-          <button type="button" class="quiet" onClick={onRemove}>
+          <button type="button" class="quiet" onClick={firstClick(onRemove)}>
             Remove panel
           </button>
         )}

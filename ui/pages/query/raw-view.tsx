@@ -1,12 +1,23 @@
 // The samples that an expression reads, one by one and exactly as they are stored: what to look at when a result surprises.
-import { useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask as askNode, nodeNowMs } from '../../base/node-api.ts';
-import { commonLabels, type Labels, parseValue, selectorOf, type Series, withoutLabels } from '../../base/series.ts';
+import {
+  commonLabels,
+  type Labels,
+  samplesIn,
+  type SampleValue,
+  selectorOf,
+  type Series,
+  sizeOf,
+  valueText,
+  withoutLabels,
+} from '../../base/series.ts';
 import { zone } from '../../base/settings.ts';
 import { formatDuration, formatTime, zoneName } from '../../base/time.ts';
-import { selectorsOf } from '../../parts/editor/selectors.ts';
+import { type Selection, selectionsOf, selectionText, shiftOf } from '../../parts/editor/selectors.ts';
 import { Notice } from '../../parts/notice.tsx';
+import { ValueCell } from '../../parts/sample-value.tsx';
 import { SeriesName } from '../../parts/series-name.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { countOf, Result } from '../../parts/results/result.tsx';
@@ -22,7 +33,7 @@ interface Row {
   /** Without those that all rows share. */
   readonly labels: Labels;
   readonly timeMs: number;
-  readonly value: string;
+  readonly value: SampleValue;
   /** Since the sample before; undefined for the first. */
   readonly afterMs: number | undefined;
   /** The nodes of the cluster that keep it. */
@@ -34,7 +45,8 @@ interface PlacedSeries {
   readonly nodes: readonly string[];
 }
 
-function rowsOf({ metric, values = [] }: Series, common: Labels, nodesOf: ReadonlyMap<string, string>): Row[] {
+function rowsOf(series: Series, common: Labels, nodesOf: ReadonlyMap<string, string>): Row[] {
+  const [{ metric }, values] = [series, samplesIn(series)];
   const name = selectorOf(metric);
   const nodes = nodesOf.get(name) ?? '';
   const labels = withoutLabels(metric, common);
@@ -97,17 +109,17 @@ const columns: readonly Column<Row>[] = [
   },
   {
     title: 'Value',
-    cell: ({ value }) => value,
-    compare: (a, b) => (parseValue(a.value) || 0) - (parseValue(b.value) || 0),
+    cell: ({ value }) => <ValueCell value={value} />,
+    compare: (a, b) => sizeOf(a.value) - sizeOf(b.value),
     isNumber: true,
   },
 ];
 
 export default function RawView(props: ViewProps) {
-  const selectors = [...new Set(props.state.expressions.flatMap(selectorsOf))];
+  const selections = new Map(props.state.expressions.flatMap(selectionsOf).map((each) => [selectionText(each), each]));
   const [chosen, setChosen] = useState('');
-  const selector = selectors.includes(chosen) ? chosen : selectors[0];
-  if (selector === undefined) {
+  const selection = selections.get(chosen) ?? [...selections.values()][0];
+  if (selection === undefined) {
     return (
       <Notice kind="info" title="Nothing is read from storage">
         The expression names no metric, so there are no samples to show.
@@ -116,26 +128,30 @@ export default function RawView(props: ViewProps) {
   }
   return (
     <>
-      {selectors.length > 1 && (
+      {selections.size > 1 && (
         <label class="raw-choice">
           Samples of{' '}
-          <select value={selector} onChange={({ currentTarget }) => setChosen(currentTarget.value)}>
-            {selectors.map((each) => (
-              <option key={each}>{each}</option>
+          <select value={selectionText(selection)} onChange={({ currentTarget }) => setChosen(currentTarget.value)}>
+            {[...selections.keys()].map((each) => (
+              <option key={each} value={each}>
+                {each}
+              </option>
             ))}
           </select>
         </label>
       )}
-      <Samples {...props} selector={selector} />
+      <Samples {...props} selection={selection} />
     </>
   );
 }
 
-function Samples({ selector, state, runsCount, refreshMs }: ViewProps & { readonly selector: string }) {
+function Samples({ selection, state, runsCount, refreshMs }: ViewProps & { readonly selection: Selection }) {
+  const { selector } = selection;
+  const shownRows = useRef<readonly Row[]>([]);
   const rangeS = Math.min(state.rangeS, rangeMaxS);
-  const key = JSON.stringify([selector, rangeS, state.endMs, runsCount]);
+  const key = JSON.stringify([selectionText(selection), rangeS, state.endMs, runsCount]);
   const ask = async (signal: AbortSignal) => {
-    const time = (state.endMs ?? nodeNowMs()) / 1000;
+    const time = shiftOf(selection, (state.endMs ?? nodeNowMs()) / 1000);
     const expression = `${selector}[${formatDuration(rangeS)}]`;
     const selected = { 'match[]': selector, start: time - rangeS, end: time, limit: seriesMax };
     const [outcomes, { data: placed }] = await Promise.all([
@@ -154,8 +170,14 @@ function Samples({ selector, state, runsCount, refreshMs }: ViewProps & { readon
       loaded={loaded}
       summary={({ frame }) => countOf(frame.rows.length, 'sample')}
       detail={() => `of ${formatDuration(rangeS)}, in ${zoneName(zone.value, state.endMs ?? nodeNowMs())}`}
-      empty={<NothingFound expressions={state.expressions} />}
-      samplesOf={({ frame: { rows, common } }) => rows.map((row) => ({ ...row, labels: { ...common, ...row.labels } }))}
+      empty={<NothingFound state={{ ...state, rangeS }} />}
+      samplesOf={({ frame: { common } }) =>
+        shownRows.current.map(({ labels, timeMs, value }) => ({
+          labels: { ...common, ...labels },
+          timeMs,
+          value: valueText(value),
+        }))
+      }
     >
       {({ frame: { rows, common, isOne } }) => (
         <>
@@ -170,6 +192,7 @@ function Samples({ selector, state, runsCount, refreshMs }: ViewProps & { readon
               ...(rows.some(({ nodes }) => nodes) ? [nodesColumn] : []),
             ]}
             rows={rows}
+            shownRows={shownRows}
             rowKey={(row) => row.key}
           />
         </>

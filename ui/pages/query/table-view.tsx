@@ -1,9 +1,11 @@
 // The expressions at one time, a row for each series.
+import { useRef } from 'preact/hooks';
 import { useLoaded } from '../../base/loaded.ts';
 import { nodeNowMs } from '../../base/node-api.ts';
-import { type HistogramValue, type Labels, parseValue, selectorOf } from '../../base/series.ts';
+import { type Labels, samplesIn, type SampleValue, selectorOf, sizeOf, valueText } from '../../base/series.ts';
 import { zone } from '../../base/settings.ts';
 import { zonedTime } from '../../base/time.ts';
+import { ValueCell } from '../../parts/sample-value.tsx';
 import { SeriesName } from '../../parts/series-name.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { countOf, Result } from '../../parts/results/result.tsx';
@@ -20,22 +22,16 @@ interface Row {
   readonly name: string;
   readonly labels: Labels;
   readonly timeMs: number;
-  readonly value: string;
+  readonly value: SampleValue;
 }
-
-const histogramText = ({ count, sum }: HistogramValue): string => `count ${count}, sum ${sum}`;
 
 function rowsOf(outcomes: readonly Outcome[]): Row[] {
   return outcomes.flatMap(({ badge, expression, series }) =>
-    series.flatMap(({ metric, value, histogram, values = [], histograms = [] }) => {
+    series.flatMap((each) => {
       // A range has many samples for a series; the view of raw samples shows them one by one.
-      const last = value ?? values.at(-1);
-      const lastHistogram = histogram ?? histograms.at(-1);
-      const common = { badge, expression, name: selectorOf(metric), labels: metric };
-      if (last) return { ...common, timeMs: last[0] * 1000, value: last[1] };
-      return lastHistogram
-        ? { ...common, timeMs: lastHistogram[0] * 1000, value: histogramText(lastHistogram[1]) }
-        : [];
+      const last = samplesIn(each).at(-1);
+      const common = { badge, expression, name: selectorOf(each.metric), labels: each.metric };
+      return last ? { ...common, timeMs: last[0] * 1000, value: last[1] } : [];
     }),
   );
 }
@@ -54,13 +50,15 @@ const columns: readonly Column<Row>[] = [
   },
   {
     title: 'Value',
-    cell: ({ value }) => value,
-    compare: (a, b) => (parseValue(a.value) || 0) - (parseValue(b.value) || 0),
+    cell: ({ value }) => <ValueCell value={value} />,
+    compare: (a, b) => sizeOf(a.value) - sizeOf(b.value),
     isNumber: true,
   },
 ];
 
-export default function TableView({ state: { expressions, endMs }, runsCount, refreshMs }: ViewProps) {
+export default function TableView({ state, runsCount, refreshMs }: ViewProps) {
+  const { expressions, endMs } = state;
+  const shownRows = useRef<readonly Row[]>([]);
   const ask = async (signal: AbortSignal) => {
     const timeMs = endMs ?? nodeNowMs();
     const outcomes = await runAll('query', expressions, { time: timeMs / 1000, limit: rowsMax }, signal);
@@ -72,11 +70,23 @@ export default function TableView({ state: { expressions, endMs }, runsCount, re
       loaded={loaded}
       summary={({ frame }) => countOf(frame.rows.length, 'series')}
       detail={({ frame }) => `at ${zonedTime(frame.timeMs, zone.value)}`}
-      empty={<NothingFound expressions={expressions} instantMs={loaded.value?.frame.timeMs} />}
-      samplesOf={({ frame }) => frame.rows}
+      empty={<NothingFound state={state} instantMs={loaded.value?.frame.timeMs} />}
+      samplesOf={() =>
+        shownRows.current.map((row) => ({
+          ...row,
+          value: valueText(row.value),
+          expression: row.badge && row.expression,
+        }))
+      }
     >
       {({ frame }) => (
-        <Table label="Result" columns={columns} rows={frame.rows} rowKey={({ badge, name }) => `${badge} ${name}`} />
+        <Table
+          label="Result"
+          columns={columns}
+          rows={frame.rows}
+          shownRows={shownRows}
+          rowKey={({ badge, name }) => `${badge} ${name}`}
+        />
       )}
     </Result>
   );

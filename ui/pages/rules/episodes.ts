@@ -27,3 +27,11 @@ export function episodesOf(timesS: readonly number[], { stepS, forS, keepFiringF
   }
   return episodes;
 }
+
+/** Adds an episode that is known to go on now. The steps may have missed it, or have found only a part of it. */
+export function withCurrent(episodes: readonly Episode[], current: Episode): Episode[] {
+  const earlier = episodes.filter(({ toS }) => toS < current.fromS);
+  const same = [current, ...episodes.slice(earlier.length)];
+  const fromS = Math.min(...same.map((each) => each.fromS));
+  return [...earlier, { fromS, toS: Math.max(...same.map(({ toS }) => toS)) }];
+}

@@ -1,9 +1,9 @@
 // The rules of the whole cluster: their groups, their errors and their active alerts.
 import type { ShownGroup } from '../../../src/api/rule-pages.ts';
+import { hasWords, wordsOf } from '../../../src/base/word-search.ts';
 import { nodeNowMs } from '../../base/node-api.ts';
 import { shortNumber } from '../../base/numbers.ts';
-import { hasWords, pairsOf, wordsOf } from '../../base/search.ts';
-import { visible } from '../../base/series.ts';
+import { pairsOf, visible } from '../../base/series.ts';
 import { formatDuration } from '../../base/time.ts';
 import { FilterBar, useFilters } from '../../parts/filters.tsx';
 import { Notice } from '../../parts/notice.tsx';

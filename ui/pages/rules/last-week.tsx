@@ -2,13 +2,22 @@
 import type { ShownAlertingRule, ShownGroup } from '../../../src/api/rule-pages.ts';
 import { useLoaded } from '../../base/loaded.ts';
 import { askByForm, evenIfPartial, nodeNowMs } from '../../base/node-api.ts';
-import { type Labels, type QueryData, selectorOf, seriesOf } from '../../base/series.ts';
+import {
+  type Labels,
+  nameLabel,
+  pairsOf,
+  type QueryData,
+  samplesIn,
+  selectorOf,
+  seriesOf,
+  withoutLabels,
+} from '../../base/series.ts';
 import { zone } from '../../base/settings.ts';
 import { formatDuration, formatTime } from '../../base/time.ts';
 import { Annotations, FailureNotice } from '../../parts/notice.tsx';
 import { SeriesName } from '../../parts/series-name.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
-import { type Episode, episodesOf } from './episodes.ts';
+import { type Episode, episodesOf, withCurrent } from './episodes.ts';
 
 const weekS = 7 * 86_400;
 /** A week in shorter steps has more points than a query may have. */
@@ -23,7 +32,8 @@ interface Row {
 const firedS = ({ episodes }: Row): number => episodes.reduce((sum, { fromS, toS }) => sum + toS - fromS, 0);
 
 async function load(rule: ShownAlertingRule, stepS: number, tenant: string | undefined, signal: AbortSignal) {
-  const endS = Math.floor(nodeNowMs() / 1000 / stepS) * stepS;
+  // The last round step may be earlier than an alert that has just begun.
+  const endS = Math.ceil(nodeNowMs() / 1000);
   const range = { query: rule.query, start: endS - weekS, end: endS, step: stepS, limit: seriesMax, ...evenIfPartial };
   const { data, warnings } = await askByForm<QueryData>(
     'query_range',
@@ -32,10 +42,20 @@ async function load(rule: ShownAlertingRule, stepS: number, tenant: string | und
     tenant ? { 'x-scope-orgid': tenant } : {},
   );
   const timing = { stepS, forS: rule.duration, keepFiringForS: rule.keepFiringFor };
-  const rows = seriesOf(data).map(({ metric: labels, values = [], histograms = [] }): Row => {
-    const timesS = [...values, ...histograms].map(([timeS]) => timeS).sort((a, b) => a - b);
-    return { labels, episodes: episodesOf(timesS, timing) };
+  const rows = seriesOf(data).map((series): Row => {
+    const timesS = samplesIn(series).map(([timeS]) => timeS);
+    return { labels: series.metric, episodes: episodesOf(timesS, timing) };
   });
+  // The rule may run more often than these steps, so an alert that fires can be younger than they can show.
+  const ownLabels = { ...rule.labels, [nameLabel]: '', alertname: '' };
+  const keyOf = (labels: Labels): string => pairsOf(withoutLabels(labels, ownLabels)).sort().join();
+  const indexes = new Map(rows.map(({ labels }, index) => [keyOf(labels), index]));
+  for (const { labels, activeAt } of rule.alerts?.filter(({ state }) => state === 'firing') ?? []) {
+    const index = indexes.get(keyOf(labels));
+    const row = rows[index ?? -1];
+    const fromS = Math.max(range.start, Math.floor(Date.parse(activeAt) / 1000) + rule.duration);
+    if (row && index !== undefined) rows[index] = { ...row, episodes: withCurrent(row.episodes, { fromS, toS: endS }) };
+  }
   return { rows: rows.filter(({ episodes }) => episodes.length > 0), startS: range.start, warnings };
 }
 

@@ -5,7 +5,7 @@ import { useLoaded } from '../../base/loaded.ts';
 import { ask } from '../../base/node-api.ts';
 import { problems } from '../../base/problems.ts';
 import { Annotations, FailureNotice, Notice } from '../../parts/notice.tsx';
-import { ProblemList } from '../../parts/problem-list.tsx';
+import { ProblemList, RefusedFiles } from '../../parts/problem-list.tsx';
 
 const refreshMs = 5_000;
 
@@ -37,6 +37,7 @@ export function RuleGroups({ type, children }: RuleGroupsProps) {
       {error && <FailureNotice failure={error} />}
       {!value && !error && <p class="result-empty">Loading …</p>}
       {value && <Annotations warnings={value.warnings} infos={[]} />}
+      <RefusedFiles />
       {unsent.length > 0 && <ProblemList problems={unsent} />}
       {/* That is no problem if the file says `alerting: null`. */}
       {hasAlerts && !value?.hasAlertmanagers && problems.value.page && unsent.length === 0 && (
@@ -51,7 +52,7 @@ export function RuleGroups({ type, children }: RuleGroupsProps) {
           <code>timbala rules sync FILE</code>. See docs/operating/rules.md.
         </Notice>
       )}
-      {value && value.groups.length > 0 && children(value.groups)}
+      {value && value.groups.length > 0 && <div class={error ? 'last-response' : ''}>{children(value.groups)}</div>}
     </>
   );
 }

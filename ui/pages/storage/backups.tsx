@@ -2,7 +2,7 @@
 import { Link } from 'wouter-preact';
 import { shortNumber } from '../../base/numbers.ts';
 import { zone } from '../../base/settings.ts';
-import { roughSpan } from '../../base/spans.ts';
+import { exactSpan, roughSpan } from '../../base/spans.ts';
 import { formatTime } from '../../base/time.ts';
 import { Notice } from '../../parts/notice.tsx';
 import type { ShownBackups } from '../../../src/api/status-pages.ts';
@@ -55,7 +55,7 @@ export function Backups({ backups, nowMs }: { readonly backups: ShownBackups | n
         </div>
       </dl>
       <p class="quiet-text">
-        All samples are backed up every {roughSpan(everyMs)}
+        All samples are backed up every {exactSpan(everyMs)}
         {place !== null && (
           <>
             {' '}

@@ -1,7 +1,7 @@
 // What lies in the bucket, what waits to move, and what the node has asked of it.
 import { Link } from 'wouter-preact';
 import { shortNumber } from '../../base/numbers.ts';
-import { roughSpan } from '../../base/spans.ts';
+import { exactSpan } from '../../base/spans.ts';
 import { Notice } from '../../parts/notice.tsx';
 import { dataFiles, FigureList, type Figure } from './figures.tsx';
 import type { ShownBucket } from '../../../src/api/status-pages.ts';
@@ -48,7 +48,7 @@ export function Bucket({ bucket }: { readonly bucket: ShownBucket | null }) {
         <p class="quiet-text">
           <bdi>{place}</bdi>
           {afterMs !== null &&
-            ` receives the samples of each 32-day window ${roughSpan(afterMs)} after the window ends.`}
+            ` receives the samples of each 32-day window ${exactSpan(afterMs)} after the window ends.`}
           {afterMs === null &&
             state !== 'unused' &&
             ' is being drained. Its objects are deleted half a day after the last data file is back.'}

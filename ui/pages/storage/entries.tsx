@@ -2,17 +2,12 @@
 import { Link } from 'wouter-preact';
 import { zone } from '../../base/settings.ts';
 import { visible } from '../../base/series.ts';
+import { exactSpan } from '../../base/spans.ts';
 import { formatTime } from '../../base/time.ts';
 import { type Column, Table } from '../../parts/table.tsx';
 import type { ShownEntry } from '../../../src/api/status-pages.ts';
 
-const dayMs = 86_400_000;
 const time = (timeMs: number): string => formatTime(timeMs, zone.value).slice(0, 16);
-
-function days(durationMs: number): string {
-  const count = (durationMs / dayMs).toLocaleString('en', { maximumFractionDigits: 1 });
-  return `${count} ${count === '1' ? 'day' : 'days'}`;
-}
 
 const tenantColumn: Column<ShownEntry> = {
   title: 'Tenant',
@@ -26,7 +21,7 @@ const columns: readonly Column<ShownEntry>[] = [
     cell: ({ match }) => (match === '' ? 'all' : <bdi class="series-name">{visible(match)}</bdi>),
     text: ({ match }) => match,
   },
-  { title: 'Kept for', cell: ({ keepMs }) => days(keepMs) },
+  { title: 'Kept for', cell: ({ keepMs }) => exactSpan(keepMs) },
   { title: 'Hidden before', cell: ({ hiddenBeforeMs }) => time(hiddenBeforeMs) },
   {
     title: 'Removed before',

@@ -4,7 +4,7 @@ import { zone } from '../../base/settings.ts';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask } from '../../base/node-api.ts';
 import { shortNumber } from '../../base/numbers.ts';
-import { roughSpan } from '../../base/spans.ts';
+import { exactSpan, roughSpan } from '../../base/spans.ts';
 import { formatTime, zoneName } from '../../base/time.ts';
 import { FailureNotice, Notice } from '../../parts/notice.tsx';
 import { Backups } from './backups.tsx';
@@ -28,7 +28,11 @@ export default function StoragePage() {
       <h1>Storage</h1>
       {error && <FailureNotice failure={error} />}
       {!value && !error && <p class="result-empty">Loading …</p>}
-      {value && <Store status={value} />}
+      {value && (
+        <div class={error ? 'last-response' : ''}>
+          <Store status={value} />
+        </div>
+      )}
     </>
   );
 }
@@ -171,7 +175,7 @@ function Figures({ status: { parts, head, retention, bucket, nowMs } }: { readon
   const horizonMs = Math.max(retention.horizonMs ?? 0, forAll?.hiddenBeforeMs ?? 0);
   const wholeBytes = parts.sizeBytes + (bucket ? bucket.partsBytes - bucket.keptBytes : 0);
   const kept = [
-    keptMs === null ? 'unlimited' : roughSpan(keptMs),
+    keptMs === null ? 'unlimited' : exactSpan(keptMs),
     sizeBytes === null ? '' : `at most ${shortNumber(sizeBytes, 'bytes', 3)}`,
   ];
   const figures: Figure[] = [

@@ -1,14 +1,15 @@
 // The targets of the whole cluster, job by job, and why a target or a metric is missing. The node searches and counts, and only open jobs
 // are fetched: with their discovered labels, all targets together may take tens of megabytes.
 import type { ShownJob, ShownTarget } from '../../../src/api/target-pages.ts';
+import { hasWords, wordsOf } from '../../../src/base/word-search.ts';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask } from '../../base/node-api.ts';
-import { hasWords, wordsOf } from '../../base/search.ts';
 import { visible } from '../../base/series.ts';
 import { FilterBar, useFilters } from '../../parts/filters.tsx';
 import { Fold } from '../../parts/fold.tsx';
 import { useGrowth } from '../../parts/growth.tsx';
 import { Annotations, FailureNotice, Notice } from '../../parts/notice.tsx';
+import { RefusedFiles } from '../../parts/problem-list.tsx';
 import { DroppedTargets } from './dropped-targets.tsx';
 import { JobTargets } from './job-targets.tsx';
 import { MetricSearch } from './metric-search.tsx';
@@ -88,6 +89,7 @@ export default function TargetsPage() {
       <h1>Targets</h1>
       {error && <FailureNotice failure={error} />}
       {!value && !error && <p class="result-empty">Loading …</p>}
+      <RefusedFiles />
       <Problems kind="error" jobs={data.filter(({ isRejected }) => isRejected)} />
       <Annotations warnings={warnings} infos={[]} />
       <Problems kind="warning" jobs={jobs} />
@@ -111,15 +113,17 @@ export default function TargetsPage() {
       {jobs.length > 0 && shown.length === 0 && (
         <p class="result-empty">No active target matches these filters. Dropped targets are listed under their job.</p>
       )}
-      {shown.map((job, index) => (
-        <Job
-          key={job.name}
-          job={job}
-          search={search}
-          health={health}
-          opens={shown.length <= openJobsMax || (index < openJobsMax && job.downCount > 0)}
-        />
-      ))}
+      <div class={error ? 'last-response' : ''}>
+        {shown.map((job, index) => (
+          <Job
+            key={job.name}
+            job={job}
+            search={search}
+            health={health}
+            opens={shown.length <= openJobsMax || (index < openJobsMax && job.downCount > 0)}
+          />
+        ))}
+      </div>
     </>
   );
 }

@@ -1,9 +1,11 @@
 // Says what has become of a metric in the last scrapes. Targets of one job with the same outcome share a row.
+import { Fragment } from 'preact';
 import { useState } from 'preact/hooks';
 import type { MetricFate } from '../../../src/api/target-pages.ts';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask } from '../../base/node-api.ts';
 import { visible } from '../../base/series.ts';
+import { metricsOf } from '../../parts/editor/selectors.ts';
 import { FailureNotice } from '../../parts/notice.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 
@@ -42,11 +44,14 @@ function Fates({ metric }: { readonly metric: string }) {
 
 export function MetricSearch() {
   const [text, setText] = useState('');
-  const [asked, setAsked] = useState({ metric: '', count: 0 });
+  const [asked, setAsked] = useState({ text: '', count: 0 });
   const submit = (event: Event): void => {
     event.preventDefault();
-    setAsked({ metric: text.trim(), count: asked.count + 1 });
+    setAsked({ text: text.trim(), count: asked.count + 1 });
   };
+  // A name may have dots without being quoted.
+  const isName = !/[\s{([]/.test(asked.text);
+  const metrics = isName ? [asked.text] : metricsOf(asked.text);
   return (
     <>
       <form onSubmit={submit}>
@@ -59,9 +64,19 @@ export function MetricSearch() {
         />
         <button type="submit">Why is it missing?</button>
       </form>
-      {asked.metric !== '' && (
-        <section>
-          <Fates key={asked.count} metric={asked.metric} />
+      {asked.text !== '' && (
+        <section key={asked.count}>
+          {metrics.length === 0 && <p class="quiet-text">This selector names no metric.</p>}
+          {metrics.map((metric) => (
+            <Fragment key={metric}>
+              {!isName && (
+                <p class="quiet-text">
+                  All series of <bdi class="series-name">{visible(metric)}</bdi>, whatever their labels:
+                </p>
+              )}
+              <Fates metric={metric} />
+            </Fragment>
+          ))}
         </section>
       )}
     </>

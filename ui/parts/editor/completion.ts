@@ -1,13 +1,20 @@
 // What the editor offers while somebody types PromQL: functions and syntax as Prometheus's own editor does, names and labels as
 // this node has them. Of 100,000 metric names it gets the few that match, anew for each letter.
-import type { Completion, CompletionContext, CompletionResult } from '@codemirror/autocomplete';
+import {
+  type Completion,
+  CompletionContext,
+  type CompletionResult,
+  insertCompletionText,
+} from '@codemirror/autocomplete';
 import { syntaxTree } from '@codemirror/language';
 import type { EditorState } from '@codemirror/state';
 import type { PrometheusClient } from '@prometheus-io/codemirror-promql';
 // By its file: the package's door would bring a client and its cache along, which are not needed.
 import { HybridComplete } from '@prometheus-io/codemirror-promql/dist/esm/complete/hybrid.js';
-import { commonMetadata, metadataOf, metricNames } from '../../base/metric-names.ts';
+import { commonMetadata, metadataOf, metricNames, youngNamesMs } from '../../base/metric-names.ts';
 import { ask } from '../../base/node-api.ts';
+import { escaped, labelText } from '../../base/series.ts';
+import { metricInsertion } from './selectors.ts';
 
 const namesOfferedMax = 200;
 const valuesOfferedMax = 10_000;
@@ -29,25 +36,36 @@ export function selectorAround(state: EditorState, position: number): string {
   return name === '' && complete.length === 0 ? '' : `${name}{${complete.join(',')}}`;
 }
 
+/** For one completion. */
 class NodeClient implements PrometheusClient {
-  /** Of the selector that is being written. */
-  selector = '';
   /** More names match than were offered: the next letter may bring others. */
   isCut = false;
+  offersMetrics = false;
+  readonly #selector: string;
+  readonly #dotted: string | undefined;
+
+  /** `selector`: the one that is being written. `dotted`: the word at the cursor, if it has a dot. */
+  constructor(selector: string, dotted: string | undefined) {
+    this.#selector = selector;
+    this.#dotted = dotted;
+  }
 
   async metricNames(typed = ''): Promise<string[]> {
-    const { found, count } = (await metricNames()).search(typed, namesOfferedMax);
-    this.isCut = count > found.length;
+    const search = async (ageMsMax?: number) =>
+      (await metricNames(ageMsMax)).search(this.#dotted ?? typed, namesOfferedMax);
+    const known = await search();
+    const { found, count } = known.count > 0 ? known : await search(youngNamesMs);
+    [this.isCut, this.offersMetrics] = [count > found.length, true];
     return [...found];
   }
 
   async labelNames(metric = ''): Promise<string[]> {
-    return (await ask<string[]>('labels', { 'match[]': this.selector || metric || undefined })).data;
+    return (await ask<string[]>('labels', { 'match[]': this.#selector || metric || undefined })).data;
   }
 
   async labelValues(label: string): Promise<string[]> {
     const path = `label/${encodeURIComponent(label)}/values`;
-    return (await ask<string[]>(path, { 'match[]': this.selector || undefined, limit: valuesOfferedMax })).data;
+    return (await ask<string[]>(path, { 'match[]': this.#selector || undefined, limit: valuesOfferedMax })).data;
   }
 
   async metricMetadata(): Promise<Record<string, { type: string; help: string }[]>> {
@@ -71,28 +89,44 @@ async function describeMetric({ label }: Completion): Promise<Node | null> {
   return metadata ? document.createTextNode(`${metadata.type}: ${metadata.help}`) : null;
 }
 
-export class NodeCompletion {
-  readonly #client = new NodeClient();
-  readonly #strategy = new HybridComplete(this.#client);
+const applyMetric: Required<Completion>['apply'] = (view, { label }, from, typedTo) => {
+  const { insert, to } = metricInsertion(label, view.state.doc.toString(), typedTo);
+  view.dispatch(insertCompletionText(view.state, insert, from, to));
+};
 
-  async complete(context: CompletionContext): Promise<CompletionResult | null> {
-    this.#client.selector = selectorAround(context.state, context.pos);
-    this.#client.isCut = false;
-    let result: CompletionResult | null;
-    try {
-      result = await this.#strategy.promQL(context);
-    } catch {
-      // The node does not answer: typing goes on, and running the query will say why.
-      return null;
-    }
-    if (!result) return null;
-    // Operators could follow almost everything: unasked, they would catch the Enter that runs the query.
-    const isTyped = result.from < context.pos;
-    if (!isTyped && !context.explicit && result.options.every(({ type }) => type === undefined)) return null;
-    const options = result.options.map((option) =>
-      option.type === 'constant' && option.info === undefined ? { ...option, info: describeMetric } : option,
-    );
-    const { validFor, ...rest } = result;
-    return { ...rest, options, ...(validFor && !this.#client.isCut ? { validFor } : {}) };
+/** The grammar ends a name at a dot. So it gets a copy of the text in which the dots of the word at the cursor are underscores. */
+function withoutDots({ state, pos, explicit }: CompletionContext, dotted: string): CompletionContext {
+  const changes = { from: pos - dotted.length, to: pos, insert: dotted.replaceAll('.', '_') };
+  return new CompletionContext(state.update({ changes }).state, pos, explicit);
+}
+
+export async function complete(typed: CompletionContext): Promise<CompletionResult | null> {
+  const dotted = typed.matchBefore(/\b[a-zA-Z_][\w:]*\.[\w:.]*/)?.text;
+  const context = dotted === undefined ? typed : withoutDots(typed, dotted);
+  const client = new NodeClient(selectorAround(context.state, context.pos), dotted);
+  let result: CompletionResult | null;
+  try {
+    result = await new HybridComplete(client).promQL(context);
+  } catch {
+    // The node does not answer: typing goes on, and running the query will say why.
+    return null;
   }
+  if (!result) return null;
+  // Operators could follow almost everything: unasked, they would catch the Enter that runs the query.
+  const isTyped = result.from < context.pos;
+  if (!isTyped && !context.explicit && result.options.every(({ type }) => type === undefined)) return null;
+  const { validFor, from, to = context.pos } = result;
+  // The strategy takes the quotes for a part of a name.
+  const quoteCount = Number(result.options[0]?.type === 'constant' && context.state.sliceDoc(from, from + 1) === '"');
+  const options = result.options.map((option): Completion => {
+    if (option.type === 'text') return { ...option, apply: escaped(option.label) };
+    if (option.type !== 'constant') return option;
+    const described = client.offersMetrics ? { info: describeMetric, ...option } : option;
+    if (quoteCount > 0) return { ...described, apply: escaped(option.label) };
+    return { ...described, apply: client.offersMetrics ? applyMetric : labelText(option.label) };
+  });
+  const range = { from: from + quoteCount, to: Math.max(context.pos, to - quoteCount) };
+  // An empty search is repeated, because the metric may begin meanwhile.
+  const isWhole = !client.isCut && (!client.offersMetrics || options.some(({ type }) => type === 'constant'));
+  return { ...range, options, ...(validFor && isWhole ? { validFor } : {}) };
 }

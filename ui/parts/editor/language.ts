@@ -4,7 +4,7 @@ import { linter } from '@codemirror/lint';
 import type { Extension } from '@codemirror/state';
 import { HybridLint } from '@prometheus-io/codemirror-promql/dist/esm/lint/hybrid.js';
 import { parser } from '@prometheus-io/lezer-promql';
-import { NodeCompletion } from './completion.ts';
+import { complete } from './completion.ts';
 
 const language = LRLanguage.define({
   parser: parser.configure({ top: 'PromQL' }),
@@ -15,10 +15,5 @@ const language = LRLanguage.define({
 });
 
 export function promql(): Extension {
-  const completion = new NodeCompletion();
-  return [
-    language,
-    language.data.of({ autocomplete: completion.complete.bind(completion) }),
-    linter(new HybridLint().promQL()),
-  ];
+  return [language, language.data.of({ autocomplete: complete }), linter(new HybridLint().promQL())];
 }

@@ -1,4 +1,5 @@
 // What a legend says about each line, and the order of the lines in it.
+import { digitsFor } from '../../base/numbers.ts';
 import type { PlotValues } from './plot.ts';
 
 export const figureNames = ['last', 'min', 'mean', 'max'] as const;
@@ -23,6 +24,13 @@ export function figuresOf(values: PlotValues): Figures | undefined {
     max: present.reduce((a, b) => Math.max(a, b)),
     endIndex: lastIndex < values.length - 1 ? lastIndex : undefined,
   };
+}
+
+/** For each line, the digits that show how it changes, and that tell it from the other lines. */
+export function digitsOf(all: readonly (Figures | undefined)[]): number[] {
+  const drawn = all.filter((figures) => figures !== undefined);
+  const ofAll = digitsFor(Math.min(...drawn.map(({ min }) => min)), Math.max(...drawn.map(({ max }) => max)));
+  return all.map((figures) => Math.max(ofAll, figures ? digitsFor(figures.min, figures.max) : 0));
 }
 
 /** Indexes of the lines, the largest first. By `last`, lines that have ended follow the others: their value is not of now. */

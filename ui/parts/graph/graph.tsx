@@ -7,6 +7,7 @@ import { isDark, zone } from '../../base/settings.ts';
 import { formatTime } from '../../base/time.ts';
 import { SeriesName } from '../series-name.tsx';
 import type { Exemplar, ExemplarLayer } from './exemplars.ts';
+import { digitsOf, figuresOf } from './figures.ts';
 import { type GraphLine, Legend, Swatch } from './legend.tsx';
 import { fitPlot, makePlot, plotData, type Pointed } from './plot.ts';
 import { stack } from './stack.ts';
@@ -136,7 +137,8 @@ function Tip({ timesS, lines, unit, pointed, exemplarLayer }: TipProps) {
   if (line === undefined || !pointedLine || typeof value !== 'number') return null;
   return (
     <div {...place}>
-      <Swatch index={line} /> <strong>{shortNumber(value, unit, 6)}</strong>{' '}
+      <Swatch index={line} />{' '}
+      <strong>{shortNumber(value, unit, Math.max(6, ...digitsOf([figuresOf(pointedLine.values)])))}</strong>{' '}
       <span class="quiet-text">{formatTime((timesS[index] ?? 0) * 1000, zone.value)}</span>
       <br />
       <SeriesName labels={pointedLine.labels} fallback={pointedLine.name} isInControl />

@@ -20,11 +20,16 @@ interface Cell {
   readonly step: number;
 }
 
-const rowPx = 24;
+const labelPx = 24;
+/** Native histograms may have hundreds of buckets, whose rows are then lower than a label. */
+const heightPxMax = 480;
 const ticksCount = 5;
 const scaleShares = [0.1, 0.25, 0.5, 0.75, 1];
 /** So that rare values, the slow requests, can still be seen. */
 const shadeOf = (value: number, largest: number): number => (value > 0 ? 0.12 + 0.88 * Math.sqrt(value / largest) : 0);
+
+/** The zero bucket of a native histogram usually ends at ±2⁻¹²⁸. */
+const boundText = (bound: number, unit: Unit): string => shortNumber(Math.abs(bound) < 1e-38 ? 0 : bound, unit);
 
 const moves: Readonly<Record<string, Cell>> = {
   ArrowLeft: { row: 0, step: -1 },
@@ -37,6 +42,11 @@ export function Heatmap({ label, timesS, rows, unit }: HeatmapProps) {
   const canvas = useRef<HTMLCanvasElement>(null);
   const [cell, setCell] = useState<Cell>();
   const stepsCount = timesS.length;
+  const rowPx = Math.max(1, Math.min(labelPx, Math.floor(heightPxMax / rows.length)));
+  const rowsPerLabel = Math.ceil(labelPx / rowPx);
+  const labelled = rows
+    .toReversed()
+    .filter((_, index) => index % rowsPerLabel === 0 && index + rowsPerLabel <= rows.length);
   const largest = useMemo(() => largestOf(rows), [rows]);
   useEffect(() => {
     if (canvas.current) draw(canvas.current, rows, stepsCount, largest);
@@ -53,8 +63,10 @@ export function Heatmap({ label, timesS, rows, unit }: HeatmapProps) {
   return (
     <figure class="heatmap">
       <ol class="heatmap-bounds" aria-hidden="true">
-        {rows.toReversed().map(({ upTo }) => (
-          <li key={upTo}>{upTo === Infinity ? 'more' : `≤ ${shortNumber(upTo, unit)}`}</li>
+        {labelled.map(({ upTo }) => (
+          <li key={upTo} style={{ height: `${rowsPerLabel * rowPx}px` }}>
+            {upTo === Infinity ? 'more' : `≤ ${boundText(upTo, unit)}`}
+          </li>
         ))}
       </ol>
       <canvas
@@ -114,12 +126,12 @@ function Scale({ largest }: { readonly largest: number }) {
 
 function textOf(row: HeatRow | undefined, timeS = 0, step: number, unit: Unit): string {
   if (!row) return '';
-  const { above, upTo, values } = row;
+  const { above, upTo } = row.wider.get(step) ?? row;
   const bounds = [
-    above === -Infinity ? '' : `above ${shortNumber(above, unit)}`,
-    upTo === Infinity ? '' : `up to ${shortNumber(upTo, unit)}`,
+    above === -Infinity ? '' : `above ${boundText(above, unit)}`,
+    upTo === Infinity ? '' : `up to ${boundText(upTo, unit)}`,
   ];
-  const value = values[step] ?? NaN;
+  const value = row.values[step] ?? NaN;
   const held = Number.isNaN(value) ? 'no histogram' : shortNumber(value, '', 6);
   return `${formatTime(timeS * 1000, zone.value)}, ${bounds.filter(Boolean).join(', ') || 'all values'}: ${held}`;
 }

@@ -9,7 +9,7 @@ import { formatTime, zoneName } from '../../base/time.ts';
 import { useGrowth } from '../growth.tsx';
 import { SeriesName } from '../series-name.tsx';
 import { strokeOf } from './colours.ts';
-import { type FigureName, figureNames, type Figures, figuresOf, orderBy } from './figures.ts';
+import { digitsOf, type FigureName, figureNames, type Figures, figuresOf, orderBy } from './figures.ts';
 import type { PlotValues } from './plot.ts';
 
 export interface GraphLine {
@@ -37,6 +37,7 @@ const titles = { last: 'Last', min: 'Min', mean: 'Mean', max: 'Max' } as const;
 export function Legend({ timesS, lines, unit, pointed, hidden, onHide }: LegendProps) {
   const common = useMemo(() => commonLabels(lines.map(({ labels }) => labels)), [lines]);
   const figures = useMemo(() => lines.map(({ values }) => figuresOf(values)), [lines]);
+  const digits = useMemo(() => digitsOf(figures), [figures]);
   const [sortedBy, setSortedBy] = useState<FigureName>('last');
   const [drawnCount, end] = useGrowth(lines.length);
   /** A click shows one line alone, and again all; with Ctrl or Shift it hides or shows one. */
@@ -61,7 +62,7 @@ export function Legend({ timesS, lines, unit, pointed, hidden, onHide }: LegendP
               title="Click to show only this series. Ctrl-click to hide or show it."
               onClick={(event) => choose(key, event.ctrlKey || event.metaKey || event.shiftKey)}
             >
-              <Values values={values} figures={figures[index]} unit={unit} pointed={pointed} />
+              <Values values={values} figures={figures[index]} digits={digits[index]} unit={unit} pointed={pointed} />
               <span class="legend-name">
                 <Swatch index={index} />
                 {badge && <span class="badge">{badge}</span>}
@@ -112,9 +113,10 @@ function Head({ timesS, pointed, sortedBy, onSort }: HeadProps) {
 interface ValuesProps extends Pick<LegendProps, 'unit' | 'pointed'> {
   readonly values: PlotValues;
   readonly figures: Figures | undefined;
+  readonly digits: number | undefined;
 }
 
-function Values({ values, figures, unit, pointed }: ValuesProps) {
+function Values({ values, figures, digits, unit, pointed }: ValuesProps) {
   const index = pointed.value;
   return (
     <span class="legend-values">
@@ -124,7 +126,7 @@ function Values({ values, figures, unit, pointed }: ValuesProps) {
         const isCurrent = name === 'last' && (isPointed || figures?.endIndex === undefined);
         return (
           <span key={name} class={isCurrent ? 'legend-value' : 'legend-value quiet-text'} title={value?.toString()}>
-            {value === undefined ? '–' : shortNumber(value, unit)}{' '}
+            {value === undefined ? '–' : shortNumber(value, unit, digits)}{' '}
           </span>
         );
       })}

@@ -1,6 +1,6 @@
 // Sets up uPlot for times on the x axis: 24-hour clock, the chosen time zone, colours of the theme, zoom by dragging.
 import uPlot from 'uplot';
-import { shortNumber, type Unit } from '../../base/numbers.ts';
+import { digitsFor, shortNumber, type Unit } from '../../base/numbers.ts';
 import type { TimeZone } from '../../base/time.ts';
 import { strokeOf } from './colours.ts';
 import type { Exemplar, ExemplarLayer } from './exemplars.ts';
@@ -112,7 +112,8 @@ export function makePlot(options: PlotOptions): uPlot {
           grid,
           ticks: grid,
           font,
-          values: (_plot, splits) => splits.map((value) => shortNumber(value, unit)),
+          values: (_plot, splits) =>
+            splits.map((value) => shortNumber(value, unit, digitsFor(Math.min(...splits), Math.max(...splits)))),
           size: (_plot, values) => 24 + digitPx * Math.max(3, ...(values ?? []).map((value) => value.length)),
         },
       ],

@@ -47,10 +47,12 @@ export function QueryGraph(props: QueryGraphProps) {
       summary={({ outcomes }) => countOf(seriesCount(outcomes), 'series')}
       detail={({ frame }) => `with a step of ${formatDuration(frame.stepS)}`}
       empty={empty}
-      samplesOf={samplesOf}
+      samplesOf={(run) => samplesOf(run, props.names)}
     >
       {(run) => (
         <Lines
+          // The lines that were hidden belong to the earlier query.
+          key={JSON.stringify(run.outcomes.map(({ expression }) => expression))}
           run={run}
           names={props.names}
           unit={unit}
@@ -76,9 +78,10 @@ interface LinesProps {
 
 /** With fewer, the axis of time would show fractions of a second. */
 const stepsShownMin = 15;
+const noKeys: ReadonlySet<string> = new Set();
 
 function Lines({ run, names, unit, isStacked, showsExemplars, startsWithData, onZoom }: LinesProps) {
-  const [hidden, setHidden] = useState<ReadonlySet<string>>(new Set());
+  const [chosenHidden, setHidden] = useState(noKeys);
   const [exemplarLayer, setExemplarLayer] = useState<ExemplarLayer>();
   const { timesS, lines } = useMemo(() => {
     const all = { timesS: timesOf(run.frame), lines: linesOf(run, names) };
@@ -90,13 +93,15 @@ function Lines({ run, names, unit, isStacked, showsExemplars, startsWithData, on
       lines: all.lines.map((line) => ({ ...line, values: line.values.slice(from) })),
     };
   }, [run, startsWithData]);
+  // The only line that was shown may be missing in another range.
+  const hidden = lines.every(({ key }) => chosenHidden.has(key)) ? noKeys : chosenHidden;
   const label = `Graph of ${(names ?? run.outcomes.map(({ expression }) => expression)).join(' and ')}`;
   const hasHistograms = run.outcomes.some(({ series }) => series.some(({ histograms }) => histograms));
   return (
     <>
       {hasHistograms && (
         <Notice kind="info" title="Histograms have no single value">
-          To graph them, use histogram_quantile(0.99, …) or histogram_avg(…).
+          To graph them, use histogram_quantile(0.99, …) or histogram_avg(…), or the view Heatmap of the Query page.
         </Notice>
       )}
       <Graph

@@ -7,7 +7,7 @@ import { shortNumber } from '../../base/numbers.ts';
 import { saveFile } from '../../base/save-file.ts';
 import { NotLoaded } from '../loaded-component.tsx';
 import { Annotations, FailureNotice, isPartial } from '../notice.tsx';
-import type { Outcome, Run } from './runs.ts';
+import { type Outcome, type Run, seriesCount } from './runs.ts';
 
 interface ResultProps<Frame> {
   readonly loaded: Loaded<Run<Frame>>;
@@ -44,7 +44,7 @@ export function Result<Frame>({ loaded, summary, detail, empty, samplesOf, child
         ))}
       {!run && isLoading && <p class="result-empty">Loading …</p>}
       {run && isEmpty && !error && <div class="result-empty">{empty ?? 'No series match.'}</div>}
-      {run && !isEmpty && (
+      {run && seriesCount(run.outcomes) > 0 && (
         <>
           <div class="result-head">
             <p>
@@ -55,7 +55,7 @@ export function Result<Frame>({ loaded, summary, detail, empty, samplesOf, child
             <button type="button" class="quiet" onClick={() => void saveCsv(run)}>
               CSV
             </button>
-            <button type="button" class="quiet" onClick={() => saveJson(run)}>
+            <button type="button" class="quiet" title="The whole response" onClick={() => saveJson(run)}>
               JSON
             </button>
           </div>
@@ -77,8 +77,12 @@ function saveJson({ outcomes }: Run<unknown>): void {
   saveFile('query.json', 'application/json', JSON.stringify(outcomes.map(({ data }) => data ?? null)));
 }
 
-function OutcomeNotices({ outcome: { failure, warnings, infos } }: { readonly outcome: Outcome }) {
-  return failure ? <FailureNotice failure={failure} /> : <Annotations warnings={warnings} infos={infos} />;
+function OutcomeNotices({ outcome: { failure, badge, warnings, infos } }: { readonly outcome: Outcome }) {
+  return failure ? (
+    <FailureNotice failure={failure} badge={badge} />
+  ) : (
+    <Annotations warnings={warnings} infos={infos} />
+  );
 }
 
 export const countOf = (count: number, what: string): string =>

@@ -1,7 +1,7 @@
 // Sends PromQL expressions to the node, all at once. One that fails does not take the others along.
 import type { CsvSample } from '../../base/csv.ts';
 import { ApiFailure, askByForm, evenIfPartial, type Parameters } from '../../base/node-api.ts';
-import { type QueryData, type Series, seriesOf } from '../../base/series.ts';
+import { type QueryData, samplesIn, type Series, seriesOf, valueText } from '../../base/series.ts';
 
 export interface Outcome {
   readonly expression: string;
@@ -53,7 +53,7 @@ async function outcomeOf(
   }
 }
 
-/** Throws what all expressions have failed of, so that it is tried again where that may help. */
+/** Throws the failure that all expressions share, so that it is tried again where that may help. */
 export async function runAll(
   path: 'query' | 'query_range',
   expressions: readonly string[],
@@ -67,7 +67,8 @@ export async function runAll(
     ),
   );
   const [first] = outcomes;
-  if (first?.failure && outcomes.every(({ failure }) => failure?.type === first.failure?.type)) throw first.failure;
+  if (first?.failure && outcomes.every(({ failure }) => failure?.message === first.failure?.message))
+    throw first.failure;
   return outcomes;
 }
 
@@ -80,11 +81,16 @@ export interface Run<Frame> {
 export const seriesCount = (outcomes: readonly Outcome[]): number =>
   outcomes.reduce((count, { series }) => count + series.length, 0);
 
-/** Of a range. */
-export function samplesOf({ outcomes }: Pick<Run<unknown>, 'outcomes'>): CsvSample[] {
-  return outcomes.flatMap(({ series }) =>
-    series.flatMap(({ metric, values = [] }) =>
-      values.map(([timeS, value]) => ({ labels: metric, timeMs: timeS * 1000, value })),
+/** `names`: what to call the expressions, if not by their text. */
+export function samplesOf({ outcomes }: Pick<Run<unknown>, 'outcomes'>, names?: readonly string[]): CsvSample[] {
+  return outcomes.flatMap(({ series, badge, expression }, index) =>
+    series.flatMap((each) =>
+      samplesIn(each).map(([timeS, value]) => ({
+        labels: each.metric,
+        timeMs: timeS * 1000,
+        value: valueText(value),
+        expression: badge && (names?.[index] ?? expression),
+      })),
     ),
   );
 }

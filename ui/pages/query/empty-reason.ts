@@ -1,0 +1,58 @@
+// Why a selector has given no series, found by asking the node. Most often a name or a value is misspelt.
+import { MetricNames, metricNames, youngNamesMs } from '../../base/metric-names.ts';
+import { askByForm, ask } from '../../base/node-api.ts';
+import { nameLabel, type QueryData, selectorOf, seriesOf } from '../../base/series.ts';
+import type { TimeWindow } from '../../base/time-window.ts';
+import { type Selection, shiftOf, type Written } from '../../parts/editor/selectors.ts';
+
+const meantMax = 3;
+const valuesMax = 10_000;
+/** A selector finds a sample for so long. */
+const lookBackS = 300;
+
+export interface Misspelling {
+  readonly kind: 'metric' | 'label' | 'value';
+  readonly written: Written;
+  /** Those that exist, and are spelt much like it. */
+  readonly meant: readonly string[];
+}
+
+/** `matches`: the selector has series in the result's times, so the rest of the expression has left none. */
+export type EmptyReason = Misspelling | { readonly kind: 'never' | 'other-time' | 'between-steps' | 'matches' };
+
+function misspelt(kind: Misspelling['kind'], written: Written, known: MetricNames): Misspelling | undefined {
+  if (known.warnings.length > 0 || known.names.includes(written.text)) return undefined;
+  return { kind, written, meant: known.meantBy(written.text, meantMax) };
+}
+
+async function findMisspelling({ metric, needed }: Selection, signal: AbortSignal): Promise<Misspelling | undefined> {
+  const ofMetric = metric && misspelt('metric', metric, await metricNames(youngNamesMs));
+  if (ofMetric) return ofMetric;
+  const listOf = async (path: string): Promise<MetricNames> => {
+    const parameters = { 'match[]': metric && selectorOf({ [nameLabel]: metric.text }), limit: valuesMax };
+    const { data, warnings } = await ask<string[]>(path, parameters, signal);
+    return new MetricNames(data, warnings);
+  };
+  const labels = await listOf('labels');
+  for (const { label, value } of needed) {
+    const found =
+      misspelt('label', label, labels) ??
+      (value && misspelt('value', value, await listOf(`label/${encodeURIComponent(label.text)}/values`)));
+    if (found) return found;
+  }
+  return undefined;
+}
+
+/** Throws ApiFailure. */
+export async function emptyReason(selection: Selection, steps: TimeWindow, signal: AbortSignal): Promise<EmptyReason> {
+  const { selector } = selection;
+  const hasSeries = async (range = {}): Promise<boolean> =>
+    (await askByForm<unknown[]>('series', { 'match[]': selector, limit: 1, ...range }, signal)).data.length > 0;
+  if (!(await hasSeries())) return (await findMisspelling(selection, signal)) ?? { kind: 'never' };
+  const [start, end] = [shiftOf(selection, steps.startS), shiftOf(selection, steps.endS)];
+  if (!(await hasSeries({ start: start - lookBackS, end: end + steps.stepS }))) return { kind: 'other-time' };
+  if (steps.stepS <= lookBackS) return { kind: 'matches' };
+  const atSteps = { query: selector, start, end, step: steps.stepS, limit: 1 };
+  const { data } = await askByForm<QueryData>('query_range', atSteps, signal);
+  return { kind: seriesOf(data).length > 0 ? 'matches' : 'between-steps' };
+}
