@@ -9,18 +9,15 @@ import { after, before, describe, test } from 'node:test';
 import { hourMs, kib, mib, present, SeededRandom } from '../../src/base/index.ts';
 import { encodeReadRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { postWrite, writeBody, writeHeaders } from '../fixtures/server/node.ts';
-import { blocksOf, pages, Shell } from '../support/documented-commands.ts';
-import { freePort } from '../support/ports.ts';
+import { Shell } from '../support/documented-commands.ts';
+import { documentedLocation, startNginx, withoutNginx } from '../support/nginx.ts';
 import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/processes.ts';
-import { findPrometheus, findProgram, startPrometheus, startTimbala } from '../support/servers.ts';
+import { findPrometheus, startPrometheus, startTimbala } from '../support/servers.ts';
 
-const nginx = findProgram('nginx') ?? findProgram('/usr/sbin/nginx');
-const skip = nginx === undefined && process.env['TIMBALA_TEST_REQUIRE_NGINX'] !== '1' && 'nginx is not installed';
 const prometheus = findPrometheus(2);
 
-const documented = present(pages.flatMap(({ text }) => blocksOf(text, 'nginx'))[0], 'a block for nginx');
 const locations = {
-  'the lines of the manual': documented,
+  'the lines of the manual': documentedLocation,
   // The version is the default before 1.29.7.
   'only proxy_pass': 'location /timbala/ { proxy_pass http://127.0.0.1:9080/; proxy_http_version 1.0; }',
 };
@@ -29,7 +26,7 @@ const locations = {
 const [seriesCount, samplesCount] = [150, 10_000];
 const endMs = Date.now() - hourMs;
 
-describe('behind nginx', { skip }, () => {
+describe('behind nginx', { skip: withoutNginx }, () => {
   const directory = temporaryDirectory('nginx');
   const shell = new Shell();
   const servers: ServerProcess[] = [];
@@ -53,27 +50,10 @@ describe('behind nginx', { skip }, () => {
     client.on('error', () => far.destroy()).pipe(far);
   });
 
-  async function startNginx(location: string, upstreamPort: number): Promise<string> {
-    const port = await freePort();
-    const [log, config] = [join(directory, `${port}.log`), join(directory, `${port}.conf`)];
-    const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
-      (kind) => `${kind}_temp_path ${join(directory, kind)};`,
-    );
-    const server = `server { listen 127.0.0.1:${port};\n${location.replace(':9080', `:${upstreamPort}`)}\n}`;
-    writeFileSync(
-      config,
-      `daemon off; master_process off; pid ${log}.pid; events {}\nhttp { access_log off; ${paths.join(' ')} ${server} }`,
-    );
-    const url = `http://127.0.0.1:${port}/timbala`;
-    const launch = {
-      name: 'nginx',
-      command: present(nginx, 'nginx'),
-      commandArguments: ['-e', log, '-c', config],
-      url,
-      logFile: log,
-    };
-    servers.push(await ServerProcess.start({ ...launch, readyPath: '/-/ready' }));
-    return url;
+  async function nginxUrl(location: string, upstreamPort: number): Promise<string> {
+    const nginx = await startNginx(directory, location, upstreamPort);
+    servers.push(nginx);
+    return nginx.url;
   }
 
   before(async () => {
@@ -110,7 +90,7 @@ describe('behind nginx', { skip }, () => {
 
   for (const [index, [name, location]] of Object.entries(locations).entries()) {
     test(`with ${name}, a cut response never looks complete`, async (t) => {
-      const url = await startNginx(location, (relay.address() as AddressInfo).port);
+      const url = await nginxUrl(location, (relay.address() as AddressInfo).port);
       const read = async (hosts: string): Promise<number> => {
         const matchers = [{ name: 'host', operator: '=~', value: hosts } as const];
         const body = wrapSnappy(encodeReadRequest([{ startMs: 0, endMs, matchers }], 'chunks'));
@@ -147,7 +127,7 @@ describe('behind nginx', { skip }, () => {
 
     test(`with ${name}, an import and a sync store everything`, async () => {
       const node = await startNode(`destination-${index}`);
-      const url = await startNginx(location, Number(new URL(node.url).port));
+      const url = await nginxUrl(location, Number(new URL(node.url).port));
       const lines = Array.from(
         { length: 20_000 },
         (_, i) => `memory_bytes{namespace="shop",pod="web-${i}",container="app"} 1 ${endMs}\n`,

@@ -51,7 +51,7 @@ test('an old link leads to the page to log in, then to where it was meant to lea
 });
 
 test('a logout leaves no result behind Back, says if it has failed, and a login works past the proxy that ends TLS', async (t) => {
-  const browser = await openBrowser({ ignoreDefaultArgs: ['--disable-back-forward-cache'] });
+  const browser = await openBrowser();
   if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
   t.after(() => browser.close());
   const directory = temporaryDirectory('log-out');

@@ -58,6 +58,21 @@ test('the page Rules shows alerts and errors, and what an alert would have done 
   await site.close();
 });
 
+test('the last week has an alert that has just begun to fire', async (t) => {
+  const browser = await openBrowser();
+  if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
+  t.after(() => browser.close());
+  const node = await startTimbala({ directory: scratchFolder() });
+  t.after(() => node.kill());
+  const group = quickGroup([{ alert: 'Young', expr: 'young > 0', for: '2s', labels: { severity: 'page' } }], 'young');
+  await fetch(`${node.url}/config/v1/rules/young`, { method: 'POST', body: JSON.stringify(group) });
+  await postWrite(node.url, writeBody([oneSample({ __name__: 'young', job: 'a' }, Date.now(), 1)]));
+  const site = await WatchedPage.open(browser, `${node.url}/alerts?state=firing`);
+  await site.page.getByRole('button', { name: 'Test against the last week' }).click();
+  await site.page.getByText('It would have fired once').waitFor();
+  await site.close();
+});
+
 test('the page Rules names a rule that external labels can break', async (t) => {
   const browser = await openBrowser();
   if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');

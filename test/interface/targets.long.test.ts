@@ -22,7 +22,8 @@ test('the page Targets says why a target or a metric is missing', async (t) => {
   await page.getByText('Nothing is scraped').waitFor();
   await page.getByRole('link', { name: 'docs/operating/scraping.md' }).click();
   await page.getByRole('heading', { name: 'Scraping', level: 1 }).waitFor();
-  await page.goBack();
+  // A page that comes from the back/forward cache is not loaded again.
+  await page.goBack({ waitUntil: 'commit' });
 
   const config = `scrape_configs:
   - job_name: shop
@@ -44,6 +45,10 @@ test('the page Targets says why a target or a metric is missing', async (t) => {
   await page.getByLabel('Metric name').fill('go_threads');
   await page.keyboard.press('Enter');
   await page.getByText(/1 series dropped by step 1 of metric_relabel_configs .*line 11/).waitFor();
+  await page.getByLabel('Metric name').fill('go_threads{job="shop"}');
+  await page.keyboard.press('Enter');
+  await page.getByText('All series of go_threads').waitFor();
+  await page.getByText(/1 series dropped by step 1/).waitFor();
   await page.getByText('1 dropped target').press('Enter');
   await page.getByText(/dropped by step 2 of relabel_configs .*line 9/).waitFor();
   await site.takeScreenshots('targets');

@@ -1,29 +1,23 @@
 // The web interface of a node in a real browser: pages that fail the test when a script throws, when the content policy blocks
 // something, when a connection to a running node fails, or when anything is asked of another machine.
 import assert from 'node:assert/strict';
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  type Browser,
-  type BrowserContextOptions,
-  type LaunchOptions,
-  chromium,
-  type Locator,
-  type Page,
-} from 'playwright-core';
+import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core';
 import { findChromium } from '../support/browser.ts';
 import { repositoryRoot } from '../support/servers.ts';
 
 const screenshotDirectory = join(repositoryRoot, 'build', 'screenshots');
 
 /** Undefined where there is no Chromium. */
-export async function openBrowser(options: LaunchOptions = {}): Promise<Browser | undefined> {
+export async function openBrowser(): Promise<Browser | undefined> {
   const executablePath = findChromium();
   if (executablePath === undefined) return undefined;
   // Root, as which containers run, has no sandbox; and no name leads out of this machine.
   return chromium.launch({
-    ...options,
     executablePath,
+    // People's browsers keep the pages of their history, which Playwright would prevent.
+    ignoreDefaultArgs: ['--disable-back-forward-cache'],
     args: ['--no-sandbox', '--host-resolver-rules=MAP * 127.0.0.1'],
   });
 }
@@ -77,6 +71,13 @@ export class WatchedPage {
       }
       return times;
     }, text);
+  }
+
+  /** The text of the file that a button saves. */
+  async download(button: string): Promise<string> {
+    const clicked = this.page.getByRole('button', { name: button, exact: true }).click();
+    const [file] = await Promise.all([this.page.waitForEvent('download'), clicked]);
+    return readFileSync(await file.path(), 'utf8');
   }
 
   async takeScreenshot(name: string, of: Page | Locator = this.page): Promise<void> {
