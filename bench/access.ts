@@ -1,6 +1,6 @@
-// X1 to X4: what access by label and JWTs cost. The same node or cluster answers both sides of each ratio, in turns.
+// X1 to X5: what access by label, JWTs and the query log cost. The same node or cluster answers both sides of each ratio, in turns.
 import { createHash } from 'node:crypto';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { hourMs, minuteMs, present } from '../src/base/index.ts';
 import { NodeHashes, NodeHttpClient, SystemClock, SystemRandom } from '../src/node/index.ts';
@@ -9,7 +9,7 @@ import { Gate } from '../src/access/index.ts';
 import { parseWebConfig } from '../src/access/web-config.ts';
 import { InlineWorkers } from '../src/server/inline-workers.ts';
 import type { ThreadPorts } from '../src/server/role.ts';
-import { TestLog } from '../test/fixtures/server/node.ts';
+import { oneSample, postWrite, TestLog, writeBody } from '../test/fixtures/server/node.ts';
 import { type Ending, withEnding } from '../test/scrape/support.ts';
 import { TestProvider } from '../test/sign-on/provider.ts';
 import { LocalCluster } from '../test/support/local-cluster.ts';
@@ -168,6 +168,45 @@ async function measureTokens(t: Ending, rounds: number, into: Measurements): Pro
   }
 }
 
+/** One node answers with and without the log, in turns. The column `unrestricted` is without it. */
+async function measureQueryLog(
+  t: Ending,
+  { workDirectory, rounds, scale }: BenchOptions,
+  into: Measurements,
+): Promise<void> {
+  const directory = join(workDirectory, 'query-log');
+  const node = await startTimbala({ directory, config: 'global: {}' });
+  t.after(() => node.kill());
+  await postWrite(node.url, writeBody([oneSample({ __name__: 'one_series' }, loadEndMs, 1)]));
+  const url = `${node.url}/api/v1/query?query=one_series&time=${loadEndMs / 1000}`;
+  const [turnsCount, queriesCount] = [6, scaled(1000, scale)];
+  // The first round only compiles the code.
+  for (let round = 0; round <= rounds; round++) {
+    const spentMs = new Map<string, number>();
+    for (let turn = 0; turn < turnsCount; turn++) {
+      for (const column of rotated(accessColumns, turn)) {
+        writeFileSync(
+          join(directory, 'prometheus.yml'),
+          `global: {${column === 'timbala' ? 'query_log_file: queries.log' : ''}}`,
+        );
+        await fetch(`${node.url}/-/reload`, { method: 'POST' });
+        const usedMs = cpuMeter(node.pid);
+        for (let i = 0; i < queriesCount; i++)
+          if (!(await (await fetch(url)).text()).includes('one_series')) throw new Error('the series is missing');
+        spentMs.set(column, (spentMs.get(column) ?? 0) + usedMs());
+      }
+    }
+    for (const [column, totalMs] of round > 0 ? spentMs : [])
+      into.add(
+        'X5 a query of one series with the query log: CPU time',
+        'µs',
+        column,
+        (1000 * totalMs) / turnsCount / queriesCount,
+      );
+  }
+  if (statSync(join(directory, 'queries.log')).size === 0) throw new Error('the query log is empty');
+}
+
 export async function benchAccess(options: BenchOptions, names: RegExp): Promise<Row[]> {
   const into = new Measurements();
   for (const [site, nodesCount] of Object.entries({ 'one node': 1, 'eight members': 8 }))
@@ -176,5 +215,6 @@ export async function benchAccess(options: BenchOptions, names: RegExp): Promise
         measureQueries(await filledSite(t, options, nodesCount), site, options.rounds, into),
       );
   if (names.test('tokens')) await withEnding((t) => measureTokens(t, options.rounds, into));
+  if (names.test('query log')) await withEnding((t) => measureQueryLog(t, options, into));
   return into.rows();
 }

@@ -48,7 +48,7 @@ import { benchYears } from './years.ts';
 
 const usage = `usage: npm run bench -- ingest|query|histograms|busy|rules|scrape|discovery|years|storage|replay|all [options]
        npm run bench -- cluster|wide|cluster-growth|fill|forward|import|backup|merges|rewrites|tenants|usage [options]
-       npm run bench -- access [--scenario='one node|eight members|tokens'] [options]
+       npm run bench -- access [--scenario='one node|eight members|tokens|query log'] [options]
        npm run bench -- panels [--scenario=head|disk] [--only=timbala,victoriametrics,prometheus] [options]
        npm run bench -- breadth [--scenario='large, head: series'] [--only=timbala,before] [options]
        npm run bench -- day [--scenario=large] [options]

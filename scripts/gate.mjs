@@ -116,6 +116,8 @@ export const gateFiles = [
   'src/server/access/access.long.test.ts',
   'src/server/access/every-route.long.test.ts',
   'src/server/access/tokens.long.test.ts',
+  'test/node/closed-past.long.test.ts',
+  'test/node/query-log.long.test.ts',
   'test/backups/tokens.long.test.ts',
   'src/server/routes.long.test.ts',
   'src/storage/ingester/metadata-store.long.test.ts',

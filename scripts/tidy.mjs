@@ -157,7 +157,7 @@ function* importProblems(file, module, text) {
   }
 }
 
-const featureFile = /^src\/server\/(scrape|rules|backups|bucket|limits|operator|otlp|forward|usage)\/(.*)/;
+const featureFile = /^src\/server\/(scrape|rules|backups|bucket|limits|operator|otlp|forward|usage|query-log)\/(.*)/;
 const featureBlind = /^src\/server\/(?:status\/reporter\.ts|routes\.ts|config-files\/|cluster\/member\.ts)/;
 
 /** A feature joins the node through the two lists (src/server/feature.ts). Code that serves all features must know none of them. */

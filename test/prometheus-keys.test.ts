@@ -31,8 +31,7 @@ const problems = [
   'query_max_duration',
 ];
 const harmless = Object.entries({
-  'It only writes a log or traces.':
-    'query_log_file scrape_failure_log_file failed_request_logging tracing runtime.log_level',
+  'It only writes a log or traces.': 'scrape_failure_log_file failed_request_logging tracing runtime.log_level',
   'It changes how samples travel, and not which ones.':
     'enable_http2 round_robin_dns capacity min_shards max_shards batch_send_deadline min_backoff max_backoff ' +
     'metadata_config.max_samples_per_send',

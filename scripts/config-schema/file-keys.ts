@@ -8,7 +8,7 @@ import { relabelStep } from '../../src/relabel/index.ts';
 import { alertingSection } from '../../src/rules/settings/alerting.ts';
 import { inheritedKeys, jobShape } from '../../src/scrape/settings/job-shape.ts';
 import { webFileShape } from '../../src/access/web-config.ts';
-import { ignoredKeys } from '../../src/server/config-files/section-names.ts';
+import { ignoredSections } from '../../src/server/config-files/section-names.ts';
 import { placeKeys } from '../../src/server/object-places.ts';
 import { keysAt } from '../../src/server/sections.ts';
 import { clientKeys, discoveries, logInKeys } from '../../src/targets/index.ts';
@@ -21,10 +21,10 @@ const ignored = (...names: string[]): Keys => Object.fromEntries(names.map((name
 const timbalaKeys = keysAt('timbala');
 
 export const fileShape = section({
-  global: section({ ...keysAt('global'), ...ignored(...ignoredKeys.global) }).optional(),
+  global: section(keysAt('global')).optional(),
   ...keysAt('top'),
   timbala: section(timbalaKeys).optional(),
-  ...ignored(...ignoredKeys.top),
+  ...ignored(...ignoredSections),
 });
 
 /** The schemas that a value passes one after the other, without defaults and transformations. */

@@ -45,7 +45,7 @@ test('a user that is removed during the check is refused, and does not become ad
 
 test('a password that is replaced during the check opens no session', async () => {
   const gate = openGate();
-  const session = gate.logIn('reader', 'old');
+  const session = gate.logIn('reader', 'old', {} as HttpRequest);
   gate.configure(configOf('new'));
   assert.equal(await session, undefined);
 });

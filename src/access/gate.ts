@@ -4,7 +4,7 @@
 // A password takes a tenth of a second to check, so the gate remembers earlier results, under a keyed hash of the header and not under
 // the password itself.
 import { LRUCache } from 'lru-cache';
-import { reportIfBug } from '../base/index.ts';
+import { errorMessage, reportIfBug } from '../base/index.ts';
 import { ApiError, errorAnswer, type ProviderLogIn, toApiError } from '../api/index.ts';
 import type { HttpAnswer, HttpRequest, Random, Workers } from '../ports/index.ts';
 import { keyCredentialPrefix, KeyCredentials } from './key-credential.ts';
@@ -12,7 +12,7 @@ import type { SignOn, SignOnPorts } from './oidc/sign-on.ts';
 import { Passwords } from './passwords.ts';
 import type { Identity } from './permissions.ts';
 import { RateLimiter } from './rate-limiter.ts';
-import type { Role } from './roles.ts';
+import { grants, type Role } from './roles.ts';
 import { replaceSession, type BrowserSession, sessionCookiesOf, type Site } from './session-cookies.ts';
 import { Sessions } from './sessions.ts';
 import { tokenPrefix } from './stored-tokens.ts';
@@ -35,7 +35,6 @@ const closed: GateRules = { anonymousRoles: [], storedTokens: () => [] };
 const keyHolder: Identity = { name: 'key-file', roles: ['admin'] };
 /** A file that was copied from a Prometheus has no roles. Its users can't delete there either. */
 const defaultRoles: readonly Role[] = ['read', 'write'];
-const grants = (roles: readonly Role[], needed: Role): boolean => roles.includes(needed) || roles.includes('admin');
 /** The user of a token's session. Names of tokens are not unique, and a name in basic authentication has no colon. */
 const sessionUserOf = ({ sha256 }: ApiToken): string => `token:${sha256.slice(0, 16)}`;
 const rememberedMax = 1000;
@@ -53,7 +52,15 @@ export interface Admission {
   readonly refusal?: HttpAnswer;
 }
 
+/** For the audit log. */
+export interface RefusedCredential {
+  /** Empty unless the name is that of a known user or token: people also type their password there. */
+  readonly user: string;
+  readonly reason: string;
+}
+
 export class Gate {
+  onRefused: (request: HttpRequest, refused: RefusedCredential) => void = () => {};
   readonly #ports: GatePorts;
   readonly #passwords: Passwords;
   readonly #sessions: Sessions;
@@ -123,17 +130,34 @@ export class Gate {
     try {
       who = await this.identify(request);
     } catch (error) {
-      return { refusal: notIdentified(request, needed, toPage, toApiError(error)) };
+      const failure = toApiError(error);
+      if (failure.type === 'unauthorized' || failure.type === 'forbidden')
+        this.onRefused(request, { user: '', reason: failure.message });
+      return { refusal: notIdentified(request, needed, toPage, failure) };
     }
     if (who) {
       const refused = this.#refusalOf(who, needed);
       if (refused === undefined) return { who };
+      this.onRefused(request, { user: who.name, reason: refused });
       const page = opensPage(request) ? toPage?.(refused) : undefined;
       return { who, refusal: page ?? errorAnswer(new ApiError('forbidden', refused)) };
     }
     const nameless = this.namelessOf(request);
-    if (!grants(nameless.roles, needed)) return { refusal: notIdentified(request, needed, toPage) };
+    if (!grants(nameless.roles, needed)) {
+      const [scheme, credentials = ''] = request.header('authorization')?.split(/ +/) ?? [];
+      if (scheme !== undefined)
+        this.#noteWrong(request, scheme.toLowerCase() === 'basic' ? basicOf(credentials)?.user : undefined);
+      return { refusal: notIdentified(request, needed, toPage) };
+    }
     return { isAnonymous: !this.#isCertified(request), ...(!nameless.roles.includes('admin') && { who: nameless }) };
+  }
+
+  #noteWrong(request: HttpRequest, name = ''): void {
+    const user = this.#config.users.has(name) ? name : '';
+    this.onRefused(request, {
+      user,
+      reason: `LOG_IN_REFUSED: ${user ? 'the password' : 'the name, the token or the key'} is wrong`,
+    });
   }
 
   /** Who a request counts as if `identify` finds nobody. */
@@ -214,7 +238,10 @@ export class Gate {
       siteUrl: url,
       begin: async (to) => (await admitted()).begin(to, callback),
       end: async (request) => {
-        const { to, session, cookies } = await (await admitted()).end(request, callback);
+        const { to, session, cookies } = await (await admitted()).end(request, callback).catch((error: unknown) => {
+          this.onRefused(request, { user: '', reason: errorMessage(error) });
+          throw error;
+        });
         return { to, cookies: [...(await this.replaceSession(request, session, site)), ...cookies] };
       },
     };
@@ -226,10 +253,10 @@ export class Gate {
   }
 
   /** Undefined: the name or the password is wrong. A token counts as the password of any name. Throws LOG_IN_BUSY. */
-  async logIn(user: string, password: string): Promise<BrowserSession | undefined> {
+  async logIn(user: string, password: string, request: HttpRequest): Promise<BrowserSession | undefined> {
     const token = this.#tokenOf(password.trim());
     if (token) return this.#sessions.open(sessionUserOf(token), token.sha256);
-    if (!(await this.#isRight(user, password))) return undefined;
+    if (!(await this.#isRight(user, password))) return void this.#noteWrong(request, user);
     return this.#sessions.open(user, this.#config.users.get(user) ?? '');
   }
 

@@ -1,9 +1,9 @@
 export { AnonymousClients } from './anonymous-clients.ts';
-export { type Admission, Gate, type GatePorts } from './gate.ts';
+export { type Admission, Gate, type GatePorts, type RefusedCredential } from './gate.ts';
 export { KeyCredentials } from './key-credential.ts';
 export type { PasswordHandlers } from './passwords.ts';
 export type { Identity } from './permissions.ts';
-export { type Role, roleNames } from './roles.ts';
+export { grants, type Role, roleNames } from './roles.ts';
 export { noSession, sessionCookiesOf } from './session-cookies.ts';
 export { checkStart, logInConflict, servesOwnMachine, whoCanConnect } from './start-check.ts';
 export { apiTokenOf, checkedToken, type StoredToken, tokenChange, tokenPrefix, tokensIn } from './stored-tokens.ts';

@@ -26,7 +26,7 @@ export interface Identity extends Permissions {
   readonly displayName?: string;
 }
 
-const rolesExpected = 'expected a list of at least one role: read, write, backup, rules or admin';
+const rolesExpected = 'expected a list of at least one role: read, write, import, backup, rules or admin';
 const tenantsExpected = "expected a list of at least one tenant, or ['*']";
 export const seriesExpected = `expected a list of at least one selector, such as ['{namespace="shop"}']`;
 

@@ -8,6 +8,7 @@ import type * as PromqlParse from '../promql/parse/index.ts';
 import type { MetadataPage, PartEntry, TsdbStatus } from '../storage/index.ts';
 import { ApiError, invalidParameter } from './errors.ts';
 import type { Parameters } from './parameters.ts';
+import type { ReadStats } from './query-stats.ts';
 import type { WaitTimes } from './query-waits.ts';
 
 export type QueryEndpoint =
@@ -98,6 +99,8 @@ export interface ApiCall {
   readonly queuedMs: number;
   /** For Explain. It also has the wait for a busy worker. */
   readonly waitedMs?: WaitTimes;
+  /** Gets the figures of an evaluated expression. */
+  readonly onStats?: (stats: ReadStats) => void;
   /** The limits of this call. `timeoutMs` counts from its arrival; undefined: the limit of the server. */
   control(timeoutMs: number | undefined): QueryControl;
 }

@@ -12,11 +12,14 @@ export { type DeleteSeriesDependencies, deleteSeriesHandler } from './delete-ser
 export {
   type ActiveQueries,
   type ActiveQuery,
+  type ClusterQueries,
+  type MemberCoverage,
   endQueryHandler,
   type QueryActivity,
   type TopQueries,
   type TopQuery,
 } from './query-activity.ts';
+export { type ReadStats, statsOf } from './query-stats.ts';
 export {
   type QuerySender,
   type QuerySubject,
@@ -59,7 +62,7 @@ export {
   versionHandler,
 } from './status.ts';
 export { cleanTombstonesHandler, snapshotHandler } from './tsdb-maintenance.ts';
-export { type KeptTrace, traceHandler } from './trace.ts';
+export { type KeptTrace, type ShownTrace, shownTrace, traceHandler } from './trace.ts';
 export { type WriteBody, writeHandler, type WriteObserver, type WriteQueue, type WriteResult } from './write.ts';
 export {
   interfaceAssetHandler,
@@ -93,7 +96,7 @@ export {
   type DocumentsWish,
 } from './documents.ts';
 export { rulerHandlers } from './ruler.ts';
-export { overseenBy, tenantsOf } from './tenants.ts';
+export { overseenBy, type PageReader, readerOf, tenantsOf } from './tenants.ts';
 export type * from './target-pages.ts';
 export { type AskMembers, targetHandlers, type TargetQuestion, type TargetReport, type TargetRow } from './targets.ts';
 export { type WaitReason, waitSeconds, type WaitTimes } from './query-waits.ts';

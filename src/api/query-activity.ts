@@ -1,4 +1,4 @@
-// Lists the queries that this node answers now and the slowest ones of the last hour, and cancels queries. Names of
+// Lists the queries that the members answer now and the slowest ones of the last hour, and cancels queries. Names of
 // fields are those of Prometheus's `stats` and query log, if these have them.
 import type { Tenants } from '../model/index.ts';
 import type { HttpHandler } from '../ports/index.ts';
@@ -6,12 +6,14 @@ import { ApiError } from './errors.ts';
 import { readChangeParameters } from './parameters.ts';
 import { type QuerySender, type QuerySubject, type QueryTimes, summarizeSender } from './query-summary.ts';
 import type { WaitReason, WaitTimes } from './query-waits.ts';
-import { overseenBy } from './tenants.ts';
+import { type PageReader, readerOf } from './tenants.ts';
 
 const activePath = '/api/v1/status/active_queries';
 
 export interface ActiveQuery {
   readonly id: string;
+  /** The member that has got the request. Only in a cluster, and only for a reader who may know the members. */
+  readonly node?: string;
   /** `ending`: the query was cancelled and will stop soon. */
   readonly state: 'waiting' | 'running' | 'ending';
   readonly endpoint: QuerySubject['endpoint'];
@@ -45,6 +47,8 @@ export interface TopQuery extends QuerySubject {
   /** Sum over all runs. */
   readonly samplesRead: number;
   readonly longest: {
+    /** As in ActiveQuery. */
+    readonly node?: string;
     readonly startTime: string;
     readonly evalTotalTime: number;
     readonly samplesRead: number;
@@ -72,13 +76,27 @@ export interface QueryActivity {
   end(id: string, by: QuerySender, seen: Tenants): boolean;
 }
 
-/** Answers at once. The client of the query gets an error, which says that the query was cancelled. */
-export function endQueryHandler(activity: QueryActivity): HttpHandler {
+/** Whose queries a list lacks. */
+export interface MemberCoverage {
+  readonly isComplete: boolean;
+  /** They do not respond. */
+  readonly unheardNodes: readonly string[];
+  /** They are not asked until all members are upgraded. */
+  readonly unaskedNodes: readonly string[];
+}
+
+export interface ClusterQueries {
+  /** As in QueryActivity, at any member. Throws ApiError if one that may run the query does not respond. */
+  end(id: string, by: QuerySender, reader: PageReader): Promise<boolean>;
+}
+
+/** Does not wait for the query to stop. The client of the query gets an error, which says that the query was cancelled. */
+export function endQueryHandler(activity: ClusterQueries): HttpHandler {
   return async (request) => {
     const id = (await readChangeParameters(request, { once: ['id'] })).get('id');
     if (id === '') throw new ApiError('bad_data', `the parameter id is missing; take it from ${activePath}`);
-    if (!activity.end(id, summarizeSender(request), overseenBy(request))) {
-      const what = `QUERY_UNKNOWN: this node is not running a query with the id ${JSON.stringify(id.slice(0, 100))}`;
+    if (!(await activity.end(id, summarizeSender(request), readerOf(request)))) {
+      const what = `QUERY_UNKNOWN: no running query has the id ${JSON.stringify(id.slice(0, 100))}`;
       throw new ApiError('not_found', `${what}; it may have finished already. ${activePath} lists the running queries`);
     }
     return { status: 204, headers: {} };

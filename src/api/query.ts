@@ -21,6 +21,7 @@ import {
 import { ApiError, invalidParameter } from './errors.ts';
 import { labelsJson } from './chunk-writer.ts';
 import { badGoBoolean, goBoolean } from './parameters.ts';
+import { statsOf } from './query-stats.ts';
 import { queryResultJson } from './result-json.ts';
 import { waitSeconds } from './query-waits.ts';
 
@@ -102,7 +103,9 @@ function answer(
   }
   const value = limit === undefined ? result.value : truncated(result.value, limit);
   if (value !== result.value) warnings.push(truncatedWarning);
-  const statsJson = stats === '' ? '' : statsText(result, call.queuedMs, context.monotonicMs() - startedMs);
+  call.onStats?.(result.stats);
+  const statsJson =
+    stats === '' ? '' : JSON.stringify(statsOf(result.stats, call.queuedMs, context.monotonicMs() - startedMs));
   const explainJson = result.explained ? explainText(result.explained, call, context.view.readNotes?.()) : '';
   return queryResultJson(value, { statsJson, explainJson, warnings, infos: result.infos }, context);
 }
@@ -159,26 +162,6 @@ function truncated(value: QueryValue, limit: number): QueryValue {
     };
   }
   return value;
-}
-
-/** The fields of Prometheus. The phases of an evaluation are not timed separately, so their fields are 0. */
-function statsText({ stats }: QueryResult, queuedMs: number, evaluationMs: number): string {
-  return JSON.stringify({
-    timings: {
-      evalTotalTime: evaluationMs / 1000,
-      resultSortTime: 0,
-      queryPreparationTime: 0,
-      innerEvalTime: evaluationMs / 1000,
-      execQueueTime: queuedMs / 1000,
-      execTotalTime: (queuedMs + evaluationMs) / 1000,
-    },
-    samples: {
-      totalQueryableSamples: stats.samplesLoadedCount,
-      samplesRead: stats.samplesLoadedCount,
-      seriesTouched: stats.seriesLoadedCount,
-      peakSamples: stats.samplesPeakCount,
-    },
-  });
 }
 
 function durationParameter(context: QueryContext, call: ApiCall, name: string): number {

@@ -9,3 +9,14 @@ export const tenantsOf = ({ tenants = defaultTenants }: Asking): Tenants => tena
 
 /** Those whose queries, traces and problems it may see. For an operator these are all, whichever data it reads. */
 export const overseenBy = (request: Asking): Tenants => (request.isOperator ? 'all' : tenantsOf(request));
+
+export interface PageReader {
+  readonly tenants: Tenants;
+  /** False for the user of a tenant, who must not learn the names of the members. */
+  readonly seesNodes: boolean;
+}
+
+export const readerOf = (request: Asking & Pick<HttpRequest, 'isBound'>): PageReader => ({
+  tenants: overseenBy(request),
+  seesNodes: request.isOperator === true || !request.isBound,
+});

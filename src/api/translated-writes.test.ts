@@ -9,7 +9,10 @@ test('a request that fails after its first body does not claim that nothing was 
   const busy = { errorCode: 'LANE_BUSY' as const, fields: { what: 'full', consequence: 'nothing was stored' } };
   const write = (...results: WriteResult[]): Promise<unknown> => {
     const bodies = results.map(() => ({ buffer: new SharedArrayBuffer(0), lengthBytes: 0 }));
-    return writeAll({ write: async () => results.shift() } as unknown as WriteQueue, bodies, { clientAddress: '' });
+    return writeAll({ write: async () => results.shift() } as unknown as WriteQueue, bodies, {
+      header: () => undefined,
+      clientAddress: '',
+    });
   };
   await assert.rejects(write(busy, stored), { message: 'LANE_BUSY: full; nothing was stored' });
   await assert.rejects(write(stored, busy), { message: 'LANE_BUSY: full; only a part was stored' });

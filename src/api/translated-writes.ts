@@ -5,6 +5,7 @@ import type { HttpRequest } from '../ports/index.ts';
 import type { WriteRejection } from '../storage/index.ts';
 import {
   senderOf,
+  type SendingRequest,
   type WriteBody,
   type WriteLimits,
   type WriteObserver,
@@ -50,7 +51,7 @@ const isBusy = (result: WriteResult): boolean =>
 export async function writeAll(
   queue: WriteQueue,
   bodies: readonly WriteBody[],
-  request: Pick<HttpRequest, 'span' | 'tenant' | 'user' | 'clientAddress'>,
+  request: SendingRequest & Pick<HttpRequest, 'span' | 'tenant'>,
 ): Promise<WriteRejection[]> {
   const rejections: WriteRejection[] = [];
   let pausesCount = 0;

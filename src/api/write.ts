@@ -15,6 +15,8 @@ import type { WriteOutcome, WriteRejection, WrittenCounts } from '../storage/ind
 import { readWriteHeaders, type WriteVersion } from '../wire/index.ts';
 import { jsonHeaders, textAnswer } from './errors.ts';
 
+const forwardedLengthMax = 200;
+
 export interface WriteBody {
   readonly buffer: SharedArrayBuffer;
   readonly lengthBytes: number;
@@ -26,9 +28,13 @@ export interface WriteBody {
   readonly sender?: WriteSender | undefined;
 }
 
-export const senderOf = ({ user = '', clientAddress }: Pick<HttpRequest, 'user' | 'clientAddress'>): WriteSender => ({
-  user,
-  address: clientAddress,
+export type SendingRequest = Pick<HttpRequest, 'user' | 'clientAddress' | 'mayImport' | 'header'>;
+
+export const senderOf = (request: SendingRequest): WriteSender => ({
+  user: request.user ?? '',
+  address: request.clientAddress,
+  forwardedFor: request.header('x-forwarded-for')?.slice(0, forwardedLengthMax),
+  isAgeLimited: request.mayImport !== true,
 });
 
 export type WriteResult =
@@ -62,6 +68,8 @@ export interface WriteObserver {
 const skippedHeader = 'x-timbala-skipped-samples';
 /** With this header, a sender gets the reasons too. Usual senders would ignore a body, or take it for a failure. */
 const reasonsHeader = 'x-timbala-skipped-reasons';
+/** Tells such a sender, after a request without series, which time is closed for it. */
+const closedHeader = 'x-timbala-closed-past';
 
 // Never 429: by default, Prometheus drops a batch after 429, and repeats it after 503.
 export const statusByCode: Readonly<Partial<Record<ErrorCode, number>>> = {
@@ -141,6 +149,8 @@ function answerOutcome(outcome: WriteOutcome, version: WriteVersion, wantsReason
     const told = { ...headers, ...jsonHeaders, [skippedHeader]: String(samplesIn(rejections)) };
     return { status: 200, headers: told, body: JSON.stringify(outcome.rejections) };
   }
+  const closed = wantsReasons && outcome.age?.closed;
+  if (closed) return { status: 204, headers: { ...headers, [closedHeader]: JSON.stringify(closed) } };
   if (rejections.length === 0) return { status: 204, headers };
   const skipped = skippedAnswer(rejections);
   if (version === 2) return { ...skipped, headers: { ...headers, ...skipped.headers } };

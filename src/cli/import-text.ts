@@ -1,6 +1,6 @@
 // `timbala import FILE`: sends the samples of a text file to a running node, and shows the progress.
-import { errorMessage, TimbalaError } from '../base/index.ts';
-import { type ImportedText, importText, type TextFinding } from '../import/index.ts';
+import { errorMessage, mib, TimbalaError } from '../base/index.ts';
+import { checkingAge, type ImportedText, importText, type TextFinding } from '../import/index.ts';
 import { type InputFile, scratchDisk } from '../node/index.ts';
 import type { DiskFile } from '../ports/index.ts';
 import { nodeAt } from './asked-node.ts';
@@ -23,25 +23,28 @@ export async function runTextImport(command: ImportCommand, ports: TextImportPor
   const timeMs = time === 'now' ? clock.nowMs() : time;
   const node = command.isDryRun ? nodeAt(command.httpAddress) : await tenantNode(command);
   // Finds a wrong address at once, instead of after minutes of attempts.
-  if (!command.isDryRun) await demandNode(node);
+  const closed = command.isDryRun ? undefined : await demandNode(node, clock);
+  const text = { name: file.name, reading: { ...reading, timeMs }, labels: command.labels, openScratch };
+  const source = closed
+    ? await checkedCopy(file.chunks, (read) =>
+        importText({ ...text, chunks: read, send: checkingAge(closed, file.name) }),
+      )
+    : file.chunks;
   const progress = new Progress(ports);
   const writer = new ImportWriter(node, clock);
   const { sizeBytes } = file;
   let readBytes = 0;
   async function* chunks(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of file.chunks) {
+    for await (const chunk of source) {
       readBytes += chunk.length;
       yield chunk;
     }
   }
   try {
     const imported = await importText({
-      name: file.name,
+      ...text,
       chunks: chunks(),
-      reading: { ...reading, timeMs },
-      labels: command.labels,
       send: command.isDryRun ? async () => {} : writer.send,
-      openScratch,
       onProgress: (samplesCount) =>
         progress.show({
           samplesCount,
@@ -53,6 +56,31 @@ export async function runTextImport(command: ImportCommand, ports: TextImportPor
   } finally {
     progress.end();
   }
+}
+
+/** Gives all chunks to `check`, and then again to the caller. A pipe can be read only once, so they wait in a temporary file. */
+async function checkedCopy(
+  chunks: AsyncIterable<Uint8Array>,
+  check: (chunks: AsyncIterable<Uint8Array>) => Promise<unknown>,
+): Promise<Iterable<Uint8Array>> {
+  const copy = openScratch();
+  let sizeBytes = 0;
+  async function* copying(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      copy.write(chunk, sizeBytes);
+      sizeBytes += chunk.length;
+      yield chunk;
+    }
+  }
+  function* copied(): Generator<Uint8Array> {
+    for (let at = 0; at < sizeBytes; at += mib) {
+      const chunk = new Uint8Array(mib);
+      yield chunk.subarray(0, copy.read(chunk, at));
+    }
+    copy.close();
+  }
+  await check(copying());
+  return copied();
 }
 
 function openScratch(): DiskFile {

@@ -58,7 +58,7 @@ export class ImportWriter {
       `SAMPLES_DIFFER: the node keeps another value for ${count(lost.count, 'sample')}, because the larger of two values wins. ` +
       `For example, ${labels} has ${stored} at ${time}, and not ${sent}. ` +
       `To replace such values, first delete their series from ${start} to ${end} ` +
-      'with /api/v1/admin/tsdb/delete_series, and import again. A delete removes all samples in that time'
+      'with timbala delete, and import again. A delete removes all samples in that time'
     );
   }
 

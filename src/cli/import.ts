@@ -3,6 +3,7 @@
 // names all that is missing at its end.
 import { errorMessage, TimbalaError, timeText } from '../base/index.ts';
 import {
+  checkingAge,
   HeadFiles,
   importBlock,
   importHead,
@@ -14,7 +15,9 @@ import {
   type PlannedHead,
   type Sending,
   type SendWrite,
+  tooOld,
 } from '../import/index.ts';
+import type { ClosedPast } from '../model/index.ts';
 import { askApi } from './ask-api.ts';
 import { type AskedNode, nodeAt } from './asked-node.ts';
 import type { ImportCommand } from './import-arguments.ts';
@@ -46,7 +49,8 @@ export async function runImportCommand(command: ImportCommand, ports: ImportPort
   let plan = planWith([]);
   demandSamples(plan, path);
   // Finds a wrong address at once, instead of after minutes of attempts.
-  if (!isDryRun) await demandNode(node);
+  const closed = isDryRun ? undefined : await demandNode(node, ports.clock);
+  if (closed) await demandRecent(plan, command, source, closed);
   const replicaLabels = isDryRun || plan.replicaLabels.size === 0 ? [] : await replicaLabelsOf(node);
   if (replicaLabels.length > 0) plan = planWith(replicaLabels);
   await new SourceImport(command, plan, node, ports).run(() => planWith(replicaLabels));
@@ -67,6 +71,24 @@ function demandSamples(plan: ImportPlan, path: string): void {
       ? `has nothing to import. ${planText(plan, path).trimEnd()}`
       : 'has neither blocks nor a WAL. Name the directory of --storage.tsdb.path, or a bucket of Thanos or Mimir';
   throw new TimbalaError('IMPORT_NOTHING', `${path} ${what}`);
+}
+
+/** Throws IMPORT_REFUSED. */
+async function demandRecent(
+  { blocks, heads }: ImportPlan,
+  { path, after }: ImportCommand,
+  { disk }: ImportSource,
+  closed: ClosedPast,
+): Promise<void> {
+  const sent = blocks.slice(blocks.findIndex(({ meta }) => meta.id === after) + 1);
+  if (sent.some(({ meta }) => meta.minTimeMs < closed.beforeMs)) throw tooOld(closed, path);
+  if (!disk) return;
+  for (const head of heads) {
+    const files = HeadFiles.open(disk, head.folder);
+    await importHead(files, head, { send: checkingAge(closed, path), onProgress: () => {} }).finally(() =>
+      files.close(),
+    );
+  }
 }
 
 /** The node's `--replica-labels`. Empty if it does not tell them, as to a user who may only write. */

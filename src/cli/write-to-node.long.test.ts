@@ -16,7 +16,7 @@ import { demandNode, writeToNode } from './write-to-node.ts';
 const body = writeBody([{ labels: ['__name__', 'load'], timestampsMs: [Date.now()], values: Float64Array.of(1) }]);
 
 async function write(address: string): Promise<void> {
-  await demandNode(nodeAt(address));
+  await demandNode(nodeAt(address), new SystemClock());
   assert.deepEqual(await writeToNode(nodeAt(address), body, new SystemClock()), []);
 }
 

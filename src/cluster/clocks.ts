@@ -82,7 +82,12 @@ export class Clocks {
    * counts.
    */
   get behindMs(): number {
-    return Math.max(0, middleOf([0, ...this.aheadMs]));
+    return Math.max(0, this.correctionMs);
+  }
+
+  /** The same, but negative if this node's clock is ahead. */
+  get correctionMs(): number {
+    return middleOf([0, ...this.aheadMs]);
   }
 
   /** The own clock's, and those of members that were heard lately. */

@@ -18,3 +18,4 @@ export { type ImportedText, importText, textFormatNames, type TextReading } from
 export { decimalSigns } from './text/decimals.ts';
 export { escapeStyles, type TextFinding, timeOf, timeUnits } from '../wire/text/index.ts';
 export { CheckedSender } from './checked-sender.ts';
+export { checkingAge, tooOld } from './closed-past.ts';

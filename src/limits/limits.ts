@@ -11,6 +11,8 @@ export interface RetentionEntry {
 export interface TenantLimits {
   readonly series: number | undefined;
   readonly seriesPerMetric: number | undefined;
+  /** Older samples need the role `import`. */
+  readonly sampleAgeMsMax: number | undefined;
   /** Limits of series by the name of a metric. */
   readonly metrics: ReadonlyMap<string, number>;
   readonly drop: readonly PlainSelector[];

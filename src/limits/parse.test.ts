@@ -12,13 +12,21 @@ retention: [{match: '{env="test"}', keep: 30d}]
 tenants:
   shop: {series: 5000000, retention: [{keep: 1y}], drop: null}
 `;
-const unset = { series: undefined, seriesPerMetric: undefined, metrics: new Map(), drop: [], retention: [] };
+const unset = {
+  series: undefined,
+  seriesPerMetric: undefined,
+  sampleAgeMsMax: undefined,
+  metrics: new Map(),
+  drop: [],
+  retention: [],
+};
 
 test('all keys are read, from the document and from a configuration file', () => {
   const limits = parseLimits(example, 'limits');
   assert.deepEqual(limits, {
     series: 2_000_000,
     seriesPerMetric: 100_000,
+    sampleAgeMsMax: undefined,
     metrics: new Map([
       ['container_cpu_usage_seconds_total', 500_000],
       ['__proto__', Infinity],

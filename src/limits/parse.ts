@@ -1,6 +1,6 @@
 // Reads the document `limits`, or the section `timbala.limits` of a configuration file. One mistake refuses the whole.
 import * as z from 'zod';
-import { dayMs, errorMessage, hasCode } from '../base/index.ts';
+import { dayMs, errorMessage, hasCode, hourMs } from '../base/index.ts';
 import { ConfigFile, hasMoreTokens, list, mapOf, printYaml, section } from '../documents/yaml/index.ts';
 import {
   inputTooLarge,
@@ -57,21 +57,26 @@ const keep = parsedBy('expected a time such as 30d or 1y', parseDuration).refine
   'expected at least 1d; m means minutes',
 );
 
+const age = parsedBy('expected a time such as 7d, or none', (text) =>
+  text === 'none' ? Infinity : parseDuration(text),
+).refine((ageMs) => ageMs >= hourMs, 'expected at least 1h, or none; m means minutes');
+
 const few = <Item>(item: z.ZodType<Item>): z.ZodType<Item[]> =>
   list(item).refine(({ length }) => length <= selectorsCountMax, `expected at most ${selectorsCountMax} entries`);
 
 export const limitKeys = {
   series: count.optional(),
   series_per_metric: count.optional(),
+  max_sample_age: age.optional(),
   metrics: mapOf(z.string().min(1, 'the name of a metric is empty'), count),
   drop: few(storedSelector),
   retention: few(section({ match: storedSelector.optional(), keep })),
 };
 
 function tenantLimitsOf(given: z.output<z.ZodObject<typeof limitKeys>>): TenantLimits {
-  const { series, series_per_metric: seriesPerMetric, metrics, drop } = given;
+  const { series, series_per_metric: seriesPerMetric, max_sample_age: sampleAgeMsMax, metrics, drop } = given;
   const retention = given.retention.map(({ match = [], keep: keepMs }) => ({ match, keepMs }));
-  return { series, seriesPerMetric, metrics, drop, retention };
+  return { series, seriesPerMetric, sampleAgeMsMax, metrics, drop, retention };
 }
 
 const tenants = mapOf(

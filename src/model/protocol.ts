@@ -20,6 +20,10 @@ export const since = {
   repairBySlices: 27,
   /** Members answer `shortfalls`. */
   toldShortfalls: 27,
+  /** Members can read `max_sample_age` in the limits. */
+  sampleAge: 27,
+  /** Members answer `activity`. */
+  activity: 27,
 } as const;
 
 /** The header in which a command tells its version. */

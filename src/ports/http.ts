@@ -41,6 +41,9 @@ export interface HttpRequest {
   readonly isBound?: boolean;
   /** True for an `admin` that is not limited to some tenants, and without a log-in. */
   readonly isOperator?: boolean;
+  /** Whether it has the role `admin`, and the role `import`. */
+  readonly isAdmin?: boolean;
+  readonly mayImport?: boolean;
   /** Span of this request, if it is traced. */
   readonly span?: Span | undefined;
   /** `name` is in lower case. */

@@ -1,3 +1,4 @@
+export type { AppendedFile, OpenAppendedFile } from './appended-file.ts';
 export type { Certificates, OwnCertificates, Validity } from './certificates.ts';
 export type { AesGcm } from './cipher.ts';
 export { type Clock, onNextTick, sleep, sleepUnlessAborted, type Timer, untilTickMs, waitAtMost } from './clock.ts';

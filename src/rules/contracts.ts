@@ -28,6 +28,8 @@ export interface RuleQuery {
   /** Evaluates it at every step from `timeMs` to this time. */
   readonly until?: { readonly endMs: number; readonly stepMs: number };
   readonly admit?: ResultAdmission | undefined;
+  /** Set for the expression of a rule, for the query log. */
+  readonly ruleGroup?: { readonly file: string; readonly name: string };
 }
 
 export interface RuleResult {

@@ -148,8 +148,9 @@ export class GroupEvaluator {
     const { storage, clock, room } = this.#ports;
     const startedMs = clock.monotonicMs();
     const timeMs = terms.slotMs - group.queryOffsetMs;
+    const ruleGroup = { file: group.namespace, name: group.group };
     const results = await storage.query(
-      rules.map((rule) => ({ text: rule.expression, timeMs, admit: room?.admission(group, rule) })),
+      rules.map((rule) => ({ text: rule.expression, timeMs, ruleGroup, admit: room?.admission(group, rule) })),
     );
     const working = rules.filter((_, index) => !(results[index] instanceof Error));
     const states = await statesBefore(group, working, timeMs, this.#states, this.#ports);

@@ -72,7 +72,7 @@ test('a node that has scraped says so until it scrapes again, or the operator ha
 test('an unknown key is named with its line, and refuses no file', async (t) => {
   const node = await start(
     t,
-    'global:\n  scrape_intervall: 1s\n  query_log_file: q\n  rule_files: []\nretention: 1y\nx-spare: {}\n',
+    'global:\n  scrape_intervall: 1s\n  scrape_timeout: 1s\n  rule_files: []\nretention: 1y\nx-spare: {}\n',
   );
   assert.deepEqual((await node.problems()).match(/line .*/g), [
     'line 5: retention: is unknown here; see docs/operating/configuration.md, or begin its name with x- if it holds anchors.',

@@ -13,15 +13,11 @@ import { statusRoutes } from './status/routes.ts';
 import { storageRoutes } from './storage/routes.ts';
 import { writeRoutes } from './write/routes.ts';
 
-export function nodeRoutes(
-  services: NodeServices,
-  { pageControls }: HttpFront,
-  reload: () => Promise<void>,
-): NodeRoute[] {
+export function nodeRoutes(services: NodeServices, { logIn }: HttpFront, reload: () => Promise<void>): NodeRoute[] {
   const { config, facts, ports } = services;
   const routes = [
     ...writeRoutes(services),
-    ...queryRoutes(services.queries),
+    ...queryRoutes(services),
     ...documentRoutes(services.documents, services.tenantSwitch),
     ...services.tokens.routes(),
     ...reloadRoutes(reload),
@@ -30,9 +26,9 @@ export function nodeRoutes(
     ...Object.values(services.features).flatMap((feature) => feature.routes()),
     ...clusterRoutes(services),
     ...profileRoutes(ports.threads, ports.clock),
-    ...pageRoutes(facts.interfaceFiles, pageControls),
-  ];
-  const about = { version: facts.version, externalUrl: config.externalUrl, isLogInOn: () => pageControls.logIn.isOn() };
+    ...pageRoutes(facts.interfaceFiles, logIn),
+  ].map((each) => (each.access === 'backup' ? { ...each, handler: services.queryLog.logging(each.handler) } : each));
+  const about = { version: facts.version, externalUrl: config.externalUrl, isLogInOn: () => logIn.isOn() };
   const details = { answerType: 'application/yaml', tenancy: 'none' } as const;
   routes.push(route('read', 'GET /api/v1/openapi.yaml', 'This document', openApiHandler(routes, about), details));
   return routes;

@@ -7,6 +7,7 @@ import { forwardSection } from './forward/section.ts';
 import { limitsSection } from './limits/section.ts';
 import { operatorSection } from './operator/section.ts';
 import { otlpSection } from './otlp/section.ts';
+import { queryLogSection } from './query-log/section.ts';
 import { rulesSection } from './rules/section.ts';
 import { scrapeSection } from './scrape/section.ts';
 
@@ -17,6 +18,7 @@ const sections = {
   limits: limitsSection,
   operator: operatorSection,
   otlp: otlpSection,
+  queryLog: queryLogSection,
   rules: rulesSection,
   scraping: scrapeSection,
 };

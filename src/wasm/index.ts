@@ -36,5 +36,5 @@ export { WireKernel, type WireLimits } from './wire.ts';
 export type { SentExemplar, SentStarts, WireBatch, WriteVersion } from './wire-batch.ts';
 export { familyName, metadataTypes, type MetricMetadata } from './wire-metadata.ts';
 export { ProtobufReader } from './wire-protobuf.ts';
-export { rejectionReasons } from './wire-rejections.ts';
+export { rejectionReasons, type WireRejection } from './wire-rejections.ts';
 export type { ConvertedHistogram, SentHistogram } from './wire-histograms.ts';

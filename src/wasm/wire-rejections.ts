@@ -10,6 +10,9 @@ export interface WireRejection {
   readonly reason: RejectionReason;
   /** The reason, with the name of the first series that was refused for it. */
   readonly text: string;
+  /** That series, and for samples out of range the timestamp of its first one. */
+  readonly series: string;
+  readonly timestampMs: number;
   /** Number of refused series. For samples out of range, the number of series that have any. */
   readonly seriesCount: number;
   /** Number of samples that were refused for this reason. */
@@ -59,8 +62,9 @@ export function readRejections(memory: ArrayBufferLike, address: number, symbols
     const nameAt = view.getUint32(at + 16, true);
     const name = printable(slice(memory, nameAt, nameAt + view.getUint32(at + 20, true)));
     const timestampMs = Number(view.getBigInt64(at + 24, true));
-    const text = `series ${formatSeries(message, symbols)}: ${why(reason, name, timestampMs)}`;
-    rejections.push({ reason, text, seriesCount, samplesCount: view.getUint32(at + 4, true) });
+    const series = formatSeries(message, symbols);
+    const text = `series ${series}: ${why(reason, name, timestampMs)}`;
+    rejections.push({ reason, text, series, timestampMs, seriesCount, samplesCount: view.getUint32(at + 4, true) });
   }
   return rejections;
 }

@@ -4,19 +4,25 @@ import { FieldReader } from './field-reader.ts';
 import { fieldsOfVersion, histogramFields, sampleFields, seriesFields } from './remote-write-fields.ts';
 
 /** `request`: not compressed. Throws WIRE_CORRUPT. */
-export function hasSampleAfter(request: Uint8Array, version: WriteVersion, timeMs: number): boolean {
+export const hasSampleAfter = (request: Uint8Array, version: WriteVersion, timeMs: number): boolean =>
+  hasSample(request, version, (sampleMs) => sampleMs > timeMs);
+
+export const hasSampleBefore = (request: Uint8Array, version: WriteVersion, timeMs: number): boolean =>
+  hasSample(request, version, (sampleMs) => sampleMs < timeMs);
+
+function hasSample(request: Uint8Array, version: WriteVersion, isWanted: (timeMs: number) => boolean): boolean {
   const fields = fieldsOfVersion[version];
   const some = (reader: FieldReader, test: (field: number) => boolean | void): boolean => {
     while (reader.next()) if (test(reader.field)) return true;
     return false;
   };
-  const isLater = (point: FieldReader, timeField: number): boolean =>
-    some(point, (field) => (field === timeField ? point.integer() > timeMs : point.skip()));
-  const hasLater = (series: FieldReader): boolean =>
+  const isFound = (point: FieldReader, timeField: number): boolean =>
+    some(point, (field) => (field === timeField ? isWanted(Number(point.integer())) : point.skip()));
+  const hasFound = (series: FieldReader): boolean =>
     some(series, (field) => {
-      if (field === seriesFields.sample) return isLater(series.message(), sampleFields.timestamp);
-      return field === fields.histogram ? isLater(series.message(), histogramFields.timestamp) : series.skip();
+      if (field === seriesFields.sample) return isFound(series.message(), sampleFields.timestamp);
+      return field === fields.histogram ? isFound(series.message(), histogramFields.timestamp) : series.skip();
     });
   const all = FieldReader.of(request);
-  return some(all, (field) => (field === fields.series ? hasLater(all.message()) : all.skip()));
+  return some(all, (field) => (field === fields.series ? hasFound(all.message()) : all.skip()));
 }

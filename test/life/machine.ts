@@ -96,6 +96,7 @@ export class Machine {
         certificates,
         settingChecks,
         openObjects: objects.open,
+        openAppended: () => Promise.reject(new Error('a simulated machine has no query log')),
         usage: () => ({ cpuSeconds: 1, residentBytes: 1 }),
         bugs: () => ({ count: 0, lastMs: 0 }),
         threads: { usage: async () => [], profile: async () => [] },

@@ -27,7 +27,8 @@ async function walk(
       const answer = await fetch(`${url}${path}?whatever=1`, { method, headers, redirect: 'manual' });
       const text = answer.status < 400 ? await answer.body?.cancel() : await answer.text();
       const [code] = /LOG_IN_NEEDED|LOG_IN_REFUSED(?!: the web)|ROLE_MISSING|OPERATOR_NEEDED/.exec(text ?? '') ?? [];
-      const isAllowed = access === 'public' || role === access || role === 'admin';
+      const isAllowed =
+        access === 'public' || role === access || role === 'admin' || (role === 'import' && access === 'write');
       const expected = senderPaths.includes(path) ? refusal.replace(/^\d+/, '503') : refusal;
       assert.equal(code && `${answer.status} ${code}`, isAllowed ? undefined : expected, `${role}: ${method} ${path}`);
       if (code) assert.match(text ?? '', /timbala token create|does not have this key/);

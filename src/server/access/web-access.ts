@@ -13,6 +13,7 @@ import type { NodeConfig } from '../config.ts';
 import type { Origins } from '../origins.ts';
 import { type AccessHealth, accessHealth, restartReason } from './health.ts';
 import { type AccessOpening, lacksSharedKey } from './opening.ts';
+import { RefusalLog } from './refusal-log.ts';
 import type { WatchedWebConfig } from './watched-config.ts';
 
 /** Rules that let in clients without any certificate are equal: showing none is always possible. */
@@ -28,6 +29,7 @@ export class WebAccess {
   readonly gate: Gate;
   readonly #watched: WatchedWebConfig | undefined;
   readonly #log: Log;
+  readonly #refusals: RefusalLog;
   #config: WebConfig;
   #needsRestart = false;
 
@@ -43,6 +45,8 @@ export class WebAccess {
     // The check at the start has kept a node with neither option on loopback, unless its file lets no stranger in.
     const anonymousRoles = node.anonymousRoles ?? (node.keyFile === undefined ? ['admin'] : []);
     this.gate = new Gate(web, ports, keys, { anonymousRoles, storedTokens });
+    this.#refusals = new RefusalLog(ports.clock, ports.log);
+    this.gate.onRefused = (request, refused) => this.#refusals.note(request, refused);
   }
 
   /** False: anyone who reaches the port may do everything. */
@@ -114,7 +118,7 @@ export class WebAccess {
       hasTokens: () => gate.hasTokens,
       provider: () => gate.providerLogIn(site),
       logIn: async (user, password, request) => {
-        const session = await gate.logIn(user, password);
+        const session = await gate.logIn(user, password, request);
         return session && gate.replaceSession(request, session, siteOf(request));
       },
       logOut: (request) => gate.replaceSession(request, noSession, siteOf(request)),
@@ -127,5 +131,6 @@ export class WebAccess {
   async close(): Promise<void> {
     this.#watched?.close();
     await this.gate.close();
+    this.#refusals.close();
   }
 }

@@ -4,6 +4,7 @@ import type { WriteBody, WriteResult } from '../../api/index.ts';
 import { codeOf, errorFields, reportIfBug, type Span } from '../../base/index.ts';
 import { defaultTenant } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
+import type { AgeFindings } from '../../storage/index.ts';
 import type { SettingOrigins } from '../setting-notes.ts';
 import { BodyQueue, isOwn } from '../write/body-queue.ts';
 import type { ClusterMember } from './member.ts';
@@ -21,15 +22,23 @@ export class ClusterWriteQueue extends BodyQueue {
   }
 
   protected async store(body: WriteBody, span?: Span): Promise<WriteResult> {
+    let age: AgeFindings | undefined;
     try {
       const member = this.#joinedMember();
+      const write = (onDecoded?: () => void) =>
+        member.write(body, span, (decoded) => {
+          ({ age } = decoded);
+          onDecoded?.();
+        });
       const { samplesCount, rejections, written } = await (isOwn(body.sender)
-        ? member.write(body, span)
-        : this.#admission.run(body.tenant ?? defaultTenant, (onDecoded) => member.write(body, span, onDecoded)));
+        ? write()
+        : this.#admission.run(body.tenant ?? defaultTenant, write));
       // Only the owners know which samples they had already, and the coordinator does not ask them.
-      return { outcome: { samplesCount, duplicatesCount: 0, rejections, written } };
+      return { outcome: { samplesCount, duplicatesCount: 0, rejections, written, age } };
     } catch (error) {
       reportIfBug(error);
+      // An owner may have stored the samples although there is no quorum, and repair would then spread them.
+      if (age?.past) this.onPast(body, age.past);
       return { errorCode: codeOf(error), fields: errorFields(error) };
     }
   }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseNodeFile } from './node-file.ts';
-import { ignoredKeys } from './section-names.ts';
+import { ignoredSections } from './section-names.ts';
 
 const parse = (yaml: string, isScraping = false) =>
   parseNodeFile(
@@ -22,8 +22,7 @@ test('an ignored setting gets a note with its line and its replacement, and no w
 });
 
 test('every ignored key has a note, and jobs have one only on a node that does not scrape', () => {
-  for (const name of [...ignoredKeys.top, 'remote_write']) assert.equal(parse(`${name}: {a: 1}`).notes.length, 1, name);
-  for (const name of ignoredKeys.global) assert.equal(parse(`global: {${name}: a}`).notes.length, 1, name);
+  for (const name of [...ignoredSections, 'remote_write']) assert.equal(parse(`${name}: {a: 1}`).notes.length, 1, name);
   const jobs = 'scrape_configs: [{job_name: a}]';
   assert.match(parse(jobs).notes.join(), /--scrape=on/);
   assert.deepEqual(parse(jobs, true).notes, []);

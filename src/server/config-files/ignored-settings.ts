@@ -52,7 +52,6 @@ export function notesOnIgnored(file: ConfigFile, isScraping: boolean): string[] 
   const notesRemoteWrite = !isScraping && !file.valueAt(['timbala', 'forward', '0']);
   return [
     ...(notesRemoteWrite ? notesAt(file, ['remote_write'], forwardAdvice) : []),
-    ...notesAt(file, ['global', 'query_log_file'], 'the Activity page shows running and slow queries'),
     ...Object.entries({ ...(!isScraping && unlessScraping), ...always }).flatMap(([name, advice]) =>
       notesAt(file, [name], advice),
     ),

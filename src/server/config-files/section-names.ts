@@ -9,19 +9,16 @@ export const ownSections = Object.keys(keysAt('timbala'));
 
 const keysOf = (value: unknown): string[] => (typeof value === 'object' && value !== null ? Object.keys(value) : []);
 
-/** Keys of Prometheus that mean nothing here. */
-export const ignoredKeys = {
-  top: ['remote_read', 'storage', 'tracing', 'runtime'],
-  global: ['query_log_file'],
-};
+/** Sections of Prometheus that mean nothing here. */
+export const ignoredSections = ['remote_read', 'storage', 'tracing', 'runtime'];
 
 /** Such sections hold anchors for others. */
 const isSpare = (name: string): boolean => /^(?:x-|[._])/.test(name);
 
 /** The keys at the top and in `global` that neither Prometheus nor Timbala knows. They refuse no file. */
 export function unknownKeysIn(file: ConfigFile): TimbalaError[] {
-  const top = ['timbala', 'global', ...Object.keys(keysAt('top')), ...ignoredKeys.top];
-  const global = [...Object.keys(keysAt('global')), ...ignoredKeys.global];
+  const top = ['timbala', 'global', ...Object.keys(keysAt('top')), ...ignoredSections];
+  const global = Object.keys(keysAt('global'));
   const adviceFor = (name: string, known: readonly string[]): string => {
     if (top.includes(name)) return 'it belongs at the top, so remove its indentation';
     if (global.includes(name)) return 'it belongs below global';

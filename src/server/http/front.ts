@@ -1,7 +1,7 @@
 // The HTTP server of a node. Each request passes the checks before its route: log-in, origin of web pages, limits. It
 // also starts traces, and knows the address for browsers.
 import { AnonymousClients, type ApiToken, type GatePorts } from '../../access/index.ts';
-import type { KeptTrace, LogInControl, Problem } from '../../api/index.ts';
+import { type LogInControl, type Problem, type ShownTrace, shownTrace } from '../../api/index.ts';
 import type { Tenants } from '../../model/index.ts';
 import type { Http, HttpServer, HttpTls } from '../../ports/index.ts';
 import { type AccessHealth, type AccessOpening, type OpeningPorts, WebAccess } from '../access/index.ts';
@@ -59,12 +59,13 @@ export class HttpFront {
     this.#traces = openTraces(traceUrl, { version, node }, ports);
   }
 
-  /** What the routes need from this class. */
-  get pageControls(): { logIn: LogInControl; trace(traceId: string, tenants: Tenants): readonly KeptTrace[] } {
-    return {
-      logIn: this.#access.logInControl(this.#origins, this.#config),
-      trace: (traceId, tenants) => this.#traces.get(traceId, tenants),
-    };
+  get logIn(): LogInControl {
+    return this.#access.logInControl(this.#origins, this.#config);
+  }
+
+  /** Of the requests that this node has got. */
+  trace(traceId: string, spanId: string, tenants: Tenants): ShownTrace | undefined {
+    return shownTrace(traceId, spanId, this.#traces.get(traceId, tenants));
   }
 
   /** As it is in use. */
@@ -92,7 +93,7 @@ export class HttpFront {
       isInCluster: this.#config.cluster !== undefined,
       origins: this.#origins,
       gate: access.gate,
-      logIn: this.pageControls.logIn,
+      logIn: this.logIn,
       anonymousClients: this.#anonymousClients,
       audit: new AuditLog(clock, log),
       traces: this.#traces,

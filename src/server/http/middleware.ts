@@ -235,6 +235,8 @@ class CountedRequest implements HttpRequest {
   readonly permitted: Caller['permitted'];
   readonly isBound: boolean;
   readonly isOperator: boolean;
+  readonly isAdmin: boolean;
+  readonly mayImport: boolean;
   readonly span: Span | undefined;
   readonly #request: HttpRequest;
   readonly #enter: (lengthBytes: number) => HeldBody;
@@ -258,6 +260,7 @@ class CountedRequest implements HttpRequest {
       hasVerifiedCertificate: this.hasVerifiedCertificate,
     } = request);
     ({ user: this.user, tenants: this.tenants, isBound: this.isBound, isOperator: this.isOperator } = caller);
+    ({ isAdmin: this.isAdmin, mayImport: this.mayImport } = caller);
     this.tenant = onlyTenant(caller.tenants);
     this.permitted = caller.permitted;
     this.span = span;

@@ -1,22 +1,21 @@
-// The routes of the web interface, of the log-in, and of traces.
+// The routes of the web interface, and of the log-in.
 import {
   interfaceAssetHandler,
   type InterfaceFiles,
   interfacePageHandler,
   interfacePages,
+  type LogInControl,
   logInHandler,
   logOutHandler,
   manualHandler,
   prometheusPages,
   providerLogInHandlers,
   redirectHandler,
-  traceHandler,
   userHandler,
 } from '../../api/index.ts';
 import { type NodeRoute, route, withTenancy } from '../route.ts';
-import type { HttpFront } from './front.ts';
 
-export function pageRoutes(interfaceFiles: InterfaceFiles, { logIn, trace }: HttpFront['pageControls']): NodeRoute[] {
+export function pageRoutes(interfaceFiles: InterfaceFiles, logIn: LogInControl): NodeRoute[] {
   const page = interfacePageHandler(interfaceFiles);
   // Prometheus's links begin with /graph.
   const pages = ['', 'graph', ...interfacePages(interfaceFiles)];
@@ -36,11 +35,5 @@ export function pageRoutes(interfaceFiles: InterfaceFiles, { logIn, trace }: Htt
     route('public', 'POST /logout', '', logOutHandler(logIn)),
     route('read', 'GET /api/v1/status/user', 'The current user', userHandler(logIn)),
   ];
-  return [
-    ...withTenancy('none', common),
-    route('read', 'GET /api/v1/status/trace/:id', 'The requests of a trace', traceHandler(trace), {
-      parameters: 'spanId',
-      tenancy: 'own',
-    }),
-  ];
+  return withTenancy('none', common);
 }

@@ -36,13 +36,13 @@ export function limitGroups(sources: SettingsInForce): Pick<SettingsPage, 'limit
   const { file } = sources;
   const ofLimits = new LimitSettings(sources);
   const numbers = ofLimits.numbers();
-  const unset = ['series', 'series_per_metric'].filter(
+  const unset = ['series', 'series_per_metric', 'max_sample_age'].filter(
     (key) => !numbers.some(({ name, tenant }) => name === key && tenant === null),
   );
   return {
     limits: {
       settings: [...numbers, ...unset.map((key) => setting(key, 'none', byDefault))],
-      change: limitsChange(file, '`series`, `series_per_metric` or `metrics`'),
+      change: limitsChange(file, '`series`, `series_per_metric`, `metrics` or `max_sample_age`'),
     },
     drops: { settings: ofLimits.drops(), change: limitsChange(file, '`drop`') },
     retention: {
@@ -69,6 +69,7 @@ function limitsChange({ path, limitsSource }: FileInForce, keys: string): string
 }
 
 const countText = (count: number): string => (count === Infinity ? 'none' : String(count));
+const ageText = (ageMs: number): string => (ageMs === Infinity ? 'none' : formatDuration(ageMs));
 const selectorText = (selector: TenantLimits['drop'][number]): string =>
   `{${selector.map((matcher) => new Matcher(...matcher)).join(', ')}}`;
 
@@ -83,11 +84,12 @@ class LimitSettings {
   }
 
   numbers(): ShownSetting[] {
-    return this.#each(({ series, seriesPerMetric, metrics }) => [
+    return this.#each(({ series, seriesPerMetric, metrics, sampleAgeMsMax }) => [
       ...Object.entries({ series, series_per_metric: seriesPerMetric }).flatMap(([key, count]): LimitEntry[] =>
         count === undefined ? [] : [[[key], countText(count)]],
       ),
       ...Array.from(metrics, ([metric, count]): LimitEntry => [['metrics', metric], countText(count), metric]),
+      ...(sampleAgeMsMax === undefined ? [] : [[['max_sample_age'], ageText(sampleAgeMsMax)] as const]),
     ]);
   }
 

@@ -12,7 +12,7 @@ import {
 import { errorText, hasCode, reportIfBug, type RpcPeer, TimbalaError, type Transferred } from '../../base/index.ts';
 import { type ClusterReads, type ReaderMethods, ReadService } from '../../distributed/index.ts';
 import { type Labels, defaultTenant, type Tenants, tenantsText } from '../../model/index.ts';
-import { type Clock, type HttpAnswer, type HttpRequest, waitAtMost } from '../../ports/index.ts';
+import { type Clock, type HttpAnswer, type HttpRequest, type Random, waitAtMost } from '../../ports/index.ts';
 import {
   type Job,
   type JobRefusal,
@@ -35,8 +35,17 @@ import type { TypedQuery, TypedResult } from './typed-query.ts';
 import { QueryWaits, timeoutOf } from './waits.ts';
 import { WatchedQueries, type WatchedQuery } from './watched-queries.ts';
 
+/** The query log. */
+export interface ReadObserver {
+  /** Returns the answer to send. */
+  noteQuery(query: WatchedQuery, answer: HttpAnswer): HttpAnswer;
+  noteRules(queries: readonly TypedQuery[], results: readonly TypedResult[], tenant: string, durationMs: number): void;
+}
+
 export interface QueryPoolOptions extends QueryThreadOptions, Pick<QueryListener, 'ruleReports' | 'noteRead'> {
   readonly clock: Clock;
+  readonly random: Random;
+  readonly queryLog?: ReadObserver;
   readonly globals: Pick<NodeGlobals, 'subqueryStepMs' | 'federatedLabels'>;
   readonly residentBytes: () => number;
   /** Reads from the whole cluster. Undefined on a single node. */
@@ -94,7 +103,7 @@ export class QueryPool {
     const { clock, log, residentBytes } = options;
     const { memoryBytes, queriesActiveMax, queryWorkersMax, queryBudget } = options.start.memory;
     this.#options = options;
-    this.watched = new WatchedQueries(clock, log);
+    this.watched = new WatchedQueries(clock, log, options.random);
     this.#slowRules = new SlowRules(clock);
     this.#reads = options.clusterReads && new ReadService(options.clusterReads);
     this.budget = new QueryBudget(queryBudget);
@@ -182,16 +191,34 @@ export class QueryPool {
       if (progress.isCancelled) ticket.cancel();
     };
     request.onDisconnect(cancel);
+    let query: WatchedQuery | undefined;
+    let answer: HttpAnswer;
     try {
       const receivedMs = clock.nowMs();
       const arrivedMs = clock.monotonicMs();
       const parameterTexts = await readTexts(request);
       const waits = new QueryWaits(clock);
-      const query = { id, endpoint, request, user, parameterTexts, receivedMs, arrivedMs, progress, waits, cancel };
-      return await this.watched.watch(query, () => this.#inTime(query, this.#answer(query, onSubmit)));
-    } catch (error) {
-      return errorAnswer(toApiError(error));
+      const asked = {
+        id,
+        endpoint,
+        request,
+        user,
+        parameterTexts,
+        receivedMs,
+        arrivedMs,
+        progress,
+        waits,
+        cancel,
+        report: {},
+      };
+      query = asked;
+      answer = await this.watched.watch(asked, () => this.#inTime(asked, this.#answer(asked, onSubmit)));
+    } catch (thrown) {
+      const error = toApiError(thrown);
+      if (query) query.report.error = error;
+      answer = errorAnswer(error);
     }
+    return (query && this.#options.queryLog?.noteQuery(query, answer)) ?? answer;
   }
 
   /** Cancels the query at its deadline, wherever it waits. */
@@ -223,6 +250,7 @@ export class QueryPool {
       waiting = undefined;
       const evaluation = request.span?.begin('evaluate', { worker: thread.id });
       this.#reads?.trace(id, evaluation);
+      const queuedMs = (query.report.queuedMs = clock.monotonicMs() - arrivedMs);
       try {
         const head = await thread.peer.call('answer', {
           id,
@@ -239,17 +267,18 @@ export class QueryPool {
           // Answers of remote read are compressed already.
           encoding: endpoint === 'remote_read' ? 'identity' : chooseEncoding(request.header('accept-encoding')),
           receivedMs,
-          queuedMs: clock.monotonicMs() - arrivedMs,
+          queuedMs,
           waitedMs: waits.noteSent(),
           sentMs: clock.nowMs(),
           memoryLimit,
           progress: progress.memory,
         });
-        const { status } = head;
+        const { status, error, stats } = head;
+        Object.assign(query.report, { error, stats });
         // Nobody will read the rest.
         if (this.#late.has(query) && !head.isLast) thread.peer.notify('drop', { id });
-        if (head.errorText !== undefined)
-          log.debug('query-failed', { id, traceId, endpoint, status, errorText: head.errorText });
+        if (error)
+          log.debug('query-failed', { id, traceId, endpoint, status, errorText: `${error.type}: ${error.message}` });
         const headers = { 'content-type': 'application/json', vary: 'accept-encoding', ...head.headers };
         return { status, headers, body: head.isLast ? head.chunk : this.#stream(thread, id, head.chunk) };
       } catch (error) {
@@ -325,6 +354,12 @@ export class QueryPool {
       queuedMs: 0,
     };
     const subqueryStepMs = await this.#options.globals.subqueryStepMs();
+    const { clock, queryLog } = this.#options;
+    const startedMs = clock.monotonicMs();
+    const noted = (results: TypedResult[]): TypedResult[] => {
+      queryLog?.noteRules(queries, results, tenant, clock.monotonicMs() - startedMs);
+      return results;
+    };
     let answers: (TypedResult | 'slow')[];
     try {
       answers = await this.#run({ kind, tenant }, logged, ({ peer }, memoryLimit) =>
@@ -336,14 +371,14 @@ export class QueryPool {
       if (!(error instanceof ApiError) || error.type === 'unavailable') throw error;
       // One of them has taken all memory of its worker, or was stuck.
       if (queries.length > 1) return this.evaluate(queries.slice(0, 1), tenant);
-      if (kind === 'slow-rule') return [{ error: error.message }];
+      if (kind === 'slow-rule') return noted([{ error: error.message }]);
       // It may have been another query in that worker. If it was this one, it must not end the worker of quick rules again.
       answers = ['slow'];
     }
     const slow = queries[answers.indexOf('slow')];
     if (slow) this.#slowRules.note(tenant, slow);
     const results = answers.filter((answer) => answer !== 'slow');
-    return results.length > 0 ? results : this.evaluate(all, tenant);
+    return results.length > 0 ? noted(results) : this.evaluate(all, tenant);
   }
 
   usageReport(order: ReportOrder): Promise<UsagePage> {

@@ -1,7 +1,7 @@
 // The messages between the main thread and a query worker. The worker answers a call with the first chunk, once the
 // query can no longer fail. The main thread pulls further chunks one by one, so that it holds only one or two chunks
 // for a slow client.
-import type { GatheredReports, QueryEndpoint, UsagePage, WaitTimes } from '../../api/index.ts';
+import type { ApiError, ReadStats, GatheredReports, QueryEndpoint, UsagePage, WaitTimes } from '../../api/index.ts';
 import type { Permitted, Tenants } from '../../model/index.ts';
 import type { EvaluatedSteps, TimeRange } from '../../promql/index.ts';
 import type { MemoryLimit } from '../../scheduler/index.ts';
@@ -44,8 +44,9 @@ export interface AnswerHead {
   readonly chunk: Uint8Array<ArrayBuffer>;
   /** False: more chunks follow. The main thread gets them with `next`, or discards them with `drop`. */
   readonly isLast: boolean;
-  /** Code or type of the returned error, for the log. */
-  readonly errorText: string | undefined;
+  /** For the logs, like the next. */
+  readonly error: Pick<ApiError, 'type' | 'message'> | undefined;
+  readonly stats: ReadStats | undefined;
 }
 
 export interface AnswerChunk {

@@ -1,14 +1,15 @@
 // The routes that query workers answer, and those that show and end queries.
 import {
+  readerOf,
   endQueryHandler,
-  overseenBy,
   type QueryEndpoint,
   readRemoteReadTexts,
   statusHandler,
+  traceHandler,
 } from '../../api/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
 import { noAnswer, type NodeRoute, plainAnswer, protobufType, route, type RouteDetails } from '../route.ts';
-import type { QueryPool } from './pool.ts';
+import type { NodeServices } from '../services.ts';
 
 type QueryRoute = readonly [request: string, endpoint: QueryEndpoint, text: string, parameters: string, RouteDetails?];
 
@@ -111,13 +112,17 @@ const servingRestricted: ReadonlySet<QueryEndpoint> = new Set([
   'parse_query',
 ]);
 
-export function queryRoutes(queries: QueryPool): NodeRoute[] {
+export function queryRoutes({ queries, activity, config }: NodeServices): NodeRoute[] {
   const handlerOf = (endpoint: QueryEndpoint): HttpHandler => {
     const readTexts = endpoint === 'remote_read' ? readRemoteReadTexts : undefined;
     return (request) => queries.answer(request, endpoint, request.user ?? '', readTexts);
   };
-  const active = statusHandler(async (request) => queries.watched.active(overseenBy(request)));
-  const top = statusHandler(async (request) => queries.watched.top(overseenBy(request)));
+  const active = statusHandler(async (request) => ({
+    ...(await activity.active(readerOf(request))),
+    mayCancel: request.isAdmin === true && config.isHttpAdminOn,
+  }));
+  const top = statusHandler((request) => activity.top(readerOf(request)));
+  const trace = traceHandler((traceId, spanId, tenants) => activity.trace(traceId, spanId, tenants));
   return [
     ...answeredByWorkers.map(([request, endpoint, text, parameters, details]) =>
       route('read', request, text, handlerOf(endpoint), {
@@ -130,7 +135,11 @@ export function queryRoutes(queries: QueryPool): NodeRoute[] {
     ),
     route('read', 'GET /api/v1/status/active_queries', 'Running and waiting queries', active, { tenancy: 'own' }),
     route('read', 'GET /api/v1/status/top_queries', 'The slowest queries of the last hour', top, { tenancy: 'own' }),
-    route('admin', 'POST /api/v1/admin/queries/end', 'Ends a query', endQueryHandler(queries.watched), {
+    route('read', 'GET /api/v1/status/trace/:id', 'The requests of a trace', trace, {
+      parameters: 'spanId',
+      tenancy: 'own',
+    }),
+    route('admin', 'POST /api/v1/admin/queries/end', 'Ends a query', endQueryHandler(activity), {
       parameters: 'id',
       tenancy: 'own',
       ...noAnswer,

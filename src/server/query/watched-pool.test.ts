@@ -93,7 +93,7 @@ test('if an operator cancels a query, its client learns so, whether it ran or wa
   assert.equal(pool.watched.end(ids[0] ?? '', by), true);
   assert.equal(new QueryProgress(ended.call.progress).isCancelled, true);
   assert.equal(pool.watched.active().queries[0]?.state, 'ending');
-  ended.answer({ status: 499, errorText: 'canceled: query was canceled in expression evaluation' });
+  ended.answer({ status: 499, error: { type: 'canceled', message: 'query was canceled in expression evaluation' } });
   const answer = await running[0];
   assert.equal(answer?.status, 499);
   assert.match(answer ? await bodyText(answer) : '', /QUERY_ENDED/);

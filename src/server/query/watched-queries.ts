@@ -3,10 +3,10 @@ import {
   type ActiveQueries,
   type ActiveQuery,
   ApiError,
-  errorAnswer,
   type QueryActivity,
   type QueryEndpoint,
   type QuerySender,
+  type ReadStats,
   summarizeQuery,
   summarizeSender,
   tenantsOf,
@@ -15,7 +15,7 @@ import {
 } from '../../api/index.ts';
 import { secondMs } from '../../base/index.ts';
 import { defaultTenants, hasAllTenants, type Tenants } from '../../model/index.ts';
-import type { Clock, HttpAnswer, HttpRequest, Log } from '../../ports/index.ts';
+import { type Clock, type HttpAnswer, type HttpRequest, type Log, type Random, randomHex } from '../../ports/index.ts';
 import type { QueryProgress } from './progress.ts';
 import { SlowQueries } from './slow-queries.ts';
 import type { QueryWaits } from './waits.ts';
@@ -35,6 +35,12 @@ export interface WatchedQuery {
   readonly arrivedMs: number;
   readonly progress: QueryProgress;
   readonly waits: QueryWaits;
+  /** For the query log. It is filled in as the query goes on. */
+  readonly report: {
+    queuedMs?: number;
+    stats?: ReadStats | undefined;
+    error?: Pick<ApiError, 'type' | 'message'> | undefined;
+  };
   /** Cancels the query as if its client had disconnected. */
   cancel(): void;
 }
@@ -48,11 +54,11 @@ export class WatchedQueries implements QueryActivity {
   /** A random prefix: an id from before a restart, or from another node, must not match a query of this one. */
   readonly #idPrefix: string;
 
-  constructor(clock: Clock, log: Log) {
+  constructor(clock: Clock, log: Log, random: Random) {
     this.#clock = clock;
     this.#log = log;
     this.#slow = new SlowQueries(clock);
-    this.#idPrefix = clock.nowMs().toString(36);
+    this.#idPrefix = randomHex(random, 6);
   }
 
   /** Lists the query until it has its answer, and then adds it to the statistics. */
@@ -64,7 +70,8 @@ export class WatchedQueries implements QueryActivity {
       const answered = await answer();
       isError = answered.status >= 400;
       // An answer that was complete before the cancellation is still sent.
-      return isError && this.#ended.has(query) ? errorAnswer(endedError()) : answered;
+      if (isError && this.#ended.has(query)) throw endedError();
+      return answered;
     } catch (error) {
       throw this.#ended.has(query) ? endedError() : error;
     } finally {

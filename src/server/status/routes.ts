@@ -7,6 +7,7 @@ import {
   flagsHandler,
   healthyHandler,
   overseenBy,
+  readerOf,
   Parameters,
   readyHandler,
   runtimeInfoHandler,
@@ -45,12 +46,7 @@ export function statusRoutes(services: NodeServices): NodeRoute[] {
   const runtimeInfo = runtimeInfoHandler(() => reporter.runtimeInfo());
   const storage = statusHandler((request) => reporter.storageStatus(overseenBy(request)));
   const node = statusHandler((request) => reporter.nodeStatus(overseenBy(request)));
-  const problems = statusHandler((request) =>
-    reporter.problems.page({
-      tenants: overseenBy(request),
-      seesNodes: request.isOperator === true || !request.isBound,
-    }),
-  );
+  const problems = statusHandler((request) => reporter.problems.page(readerOf(request)));
   const settings = statusHandler(() => reporter.settings());
   const metrics: HttpHandler = async () => ({
     status: 200,

@@ -67,8 +67,9 @@ export async function startIngesterRole(role: RoleContext): Promise<void> {
     user = '',
     address,
     upsCount,
+    isAgeLimited,
   ]: BodyMessage): Promise<ResultMessage> => {
-    const sender = address === undefined ? undefined : { user, address, upsCount };
+    const sender = address === undefined ? undefined : { user, address, upsCount, isAgeLimited };
     try {
       return packResult({
         outcome: await ingester.write(new Uint8Array(buffer, 0, lengthBytes), version, tenant, sender),

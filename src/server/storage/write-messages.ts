@@ -9,20 +9,21 @@ export type BodyMessage = readonly [
   user: string | undefined,
   address: string | undefined,
   upsCount: number | undefined,
+  isAgeLimited: boolean | undefined,
 ];
 
 /** The usual result is only a number: so many samples were stored, and there is nothing else to report. */
 export type ResultMessage = number | WriteResult;
 
 export function packBody({ buffer, lengthBytes, version, tenant, sender }: WriteBody): BodyMessage {
-  return [buffer, lengthBytes, version, tenant, sender?.user, sender?.address, sender?.upsCount];
+  return [buffer, lengthBytes, version, tenant, sender?.user, sender?.address, sender?.upsCount, sender?.isAgeLimited];
 }
 
 export function packResult(result: WriteResult): ResultMessage {
   if (!('outcome' in result)) return result;
-  const { samplesCount, duplicatesCount, rejections, written } = result.outcome;
+  const { samplesCount, duplicatesCount, rejections, written, age } = result.outcome;
   const hasOnlyFloats = written.samples === samplesCount && written.histograms === 0 && written.exemplars === 0;
-  return hasOnlyFloats && duplicatesCount === 0 && rejections.length === 0 ? samplesCount : result;
+  return hasOnlyFloats && duplicatesCount === 0 && rejections.length === 0 && !age ? samplesCount : result;
 }
 
 export function unpackResult(message: ResultMessage): WriteResult {

@@ -1,6 +1,6 @@
 // Decides for which tenants a request acts, from the binding of its user, its header and its route (docs/operating/tenants.md). It also
 // keeps restricted users from the routes that would show them other series (docs/operating/sign-on.md).
-import type { Identity } from '../../access/index.ts';
+import { grants, type Identity } from '../../access/index.ts';
 import { ApiError } from '../../api/index.ts';
 import {
   defaultTenants,
@@ -16,18 +16,36 @@ import type { NodeRoute, RouteTenancy } from '../route.ts';
 export const tenantHeader = 'x-scope-orgid';
 
 /** What a handler knows of the user of a request. */
-export type Caller = Required<Pick<HttpRequest, 'user' | 'tenants' | 'isOperator' | 'isBound'>> &
+export type Caller = Required<
+  Pick<HttpRequest, 'user' | 'tenants' | 'isOperator' | 'isBound' | 'isAdmin' | 'mayImport'>
+> &
   Pick<HttpRequest, 'permitted'>;
 
 /** Without a log-in, everybody may do everything. */
-const anybody: Caller = { user: '', tenants: defaultTenants, isOperator: true, isBound: false };
+const anybody: Caller = {
+  user: '',
+  tenants: defaultTenants,
+  isOperator: true,
+  isBound: false,
+  isAdmin: true,
+  mayImport: true,
+};
 
 /** `who` is undefined without a log-in. The tenants are those of the binding. */
 export function callerOf(who: Identity | undefined): Caller {
   if (!who) return anybody;
   const { name: user, roles, tenants, permitted } = who;
-  const isOperator = roles.includes('admin') && (tenants === undefined || tenants === 'all');
-  return { user, tenants: tenants ?? defaultTenants, isOperator, isBound: tenants !== undefined, permitted };
+  const [isAdmin, mayImport] = [grants(roles, 'admin'), grants(roles, 'import')];
+  const isOperator = isAdmin && (tenants === undefined || tenants === 'all');
+  return {
+    user,
+    tenants: tenants ?? defaultTenants,
+    isOperator,
+    isBound: tenants !== undefined,
+    isAdmin,
+    mayImport,
+    permitted,
+  };
 }
 
 /** Throws ApiError. */

@@ -3,7 +3,7 @@
 import type { WriteBody, WriteQueue, WriteResult } from '../../api/index.ts';
 import { type Span, TimbalaError } from '../../base/index.ts';
 import { type Clock, sleep } from '../../ports/index.ts';
-import type { WriteRejection } from '../../storage/index.ts';
+import type { PastSamples, WriteRejection } from '../../storage/index.ts';
 import { BodyBuffers } from './body-buffers.ts';
 import { BodyRoom } from '../body-room.ts';
 import { writeQueueBytesMax } from '../bounds.ts';
@@ -21,6 +21,8 @@ export abstract class BodyQueue implements WriteQueue {
   readonly #buffers = new BodyBuffers();
   /** Memory of bodies that are being read or wait for their answer. */
   readonly room: BodyRoom;
+  /** Gets what senders and scrapes have written to the past. */
+  onPast: (body: WriteBody, past: PastSamples) => void = () => {};
 
   readonly #clock: Clock;
   readonly #settings: SettingOrigins;
@@ -41,6 +43,7 @@ export abstract class BodyQueue implements WriteQueue {
       return { ...result, fields: { ...result.fields, what: noted(what), remedy: remedy && noted(remedy) } };
     }
     const { outcome } = result;
+    if (outcome.age?.past) this.onPast(body, outcome.age.past);
     if (outcome.rejections.length === 0) return result;
     const rejections = outcome.rejections.map((each) => ({ ...each, text: noted(each.text) }));
     return { outcome: { ...outcome, rejections } };

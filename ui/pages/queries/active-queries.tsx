@@ -6,15 +6,17 @@ import { shortNumber } from '../../base/numbers.ts';
 import { FailureNotice } from '../../parts/notice.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { AskedQueryText } from './asked-query.tsx';
-import { EndButton } from './end-button.tsx';
+import { CoverageNotice } from './coverage.tsx';
+import { EndButton, endings } from './end-button.tsx';
 import { type WaitSeconds, waitedText, waitWords } from '../../parts/waits.ts';
-import { type AskedQuery, expressionOf, type QuerySender, timeText } from './query-texts.ts';
-import { type SteadyRow, steadyRows } from './steady-rows.ts';
+import { type AskedQuery, type Coverage, expressionOf, type QuerySender, timeText } from './query-texts.ts';
+import { endingOf, type SteadyRow, steadyRows } from './steady-rows.ts';
 
 const refreshMs = 2_000;
 
 interface ActiveQuery extends AskedQuery, SteadyRow {
   readonly state: 'waiting' | 'running' | 'ending';
+  readonly node?: string;
   readonly startTime: string;
   readonly execQueueTime: number;
   readonly waitingFor?: keyof WaitSeconds;
@@ -24,7 +26,8 @@ interface ActiveQuery extends AskedQuery, SteadyRow {
   readonly httpRequest: QuerySender;
 }
 
-interface ActiveData {
+interface ActiveData extends Coverage {
+  readonly mayCancel: boolean;
   readonly activeCount: number;
   readonly waitingCount: number;
   readonly queries: readonly ActiveQuery[];
@@ -33,6 +36,7 @@ interface ActiveData {
 export function ActiveQueries() {
   const place = useRef<HTMLDivElement>(null);
   const rows = useRef<readonly ActiveQuery[]>([]);
+  const cancelledIds = useRef(new Set<string>()).current;
   const [endsCount, setEndsCount] = useState(0);
   const [failure, setFailure] = useState<ApiFailure>();
   const { value, error } = useLoaded(
@@ -49,6 +53,7 @@ export function ActiveQueries() {
     try {
       setFailure(undefined);
       await changeByForm('admin/queries/end', { id });
+      cancelledIds.add(id);
     } catch (thrown) {
       // It has ended by itself.
       if (!(thrown instanceof ApiFailure)) throw thrown;
@@ -56,6 +61,16 @@ export function ActiveQueries() {
     }
     setEndsCount((count) => count + 1);
   };
+  const cancelColumn = (coverage: Coverage): Column<ActiveQuery> => ({
+    title: 'Cancel',
+    cell: (query) => (
+      <EndButton
+        state={query.isOver ? endingOf(query, cancelledIds.has(query.id), coverage) : query.state}
+        onEnd={() => end(query)}
+      />
+    ),
+    isNumber: true,
+  });
   return (
     <section class="queries-section">
       <h2>Running now</h2>
@@ -63,10 +78,16 @@ export function ActiveQueries() {
       {!value && !error && <p class="result-empty">Loading …</p>}
       {value && (
         <>
+          <CoverageNotice coverage={value} />
           <p class="quiet-text">{countText(value)}</p>
           {value.queries.length > 0 && (
             <div ref={place} class={`active-queries ${error ? 'outdated' : ''}`}>
-              <Table label="Running queries" columns={columnsWith(end)} rows={value.queries} rowKey={({ id }) => id} />
+              <Table
+                label="Running queries"
+                columns={[...columns, value.mayCancel ? cancelColumn(value) : stateColumn(value)]}
+                rows={value.queries}
+                rowKey={({ id }) => id}
+              />
             </div>
           )}
         </>
@@ -84,10 +105,20 @@ function countText({ activeCount, waitingCount, queries }: ActiveData): string {
   return `${activeCount.toLocaleString('en')} running${waiting}${cut}.`;
 }
 
-const columnsWith = (end: (query: ActiveQuery) => Promise<void>): readonly Column<ActiveQuery>[] => [
+/** For a user who may not cancel. */
+const stateColumn = (coverage: Coverage): Column<ActiveQuery> => ({
+  title: 'State',
+  cell: (query) =>
+    query.isOver ? endings[endingOf(query, false, coverage)] : query.state === 'waiting' ? 'Waiting' : 'Running',
+  isNumber: true,
+});
+
+const columns: readonly Column<ActiveQuery>[] = [
   {
     title: 'Query',
-    cell: (query) => <AskedQueryText asked={query} sender={query.httpRequest} startTime={query.startTime} />,
+    cell: (query) => (
+      <AskedQueryText asked={query} sender={query.httpRequest} startTime={query.startTime} node={query.node} />
+    ),
     text: ({ params }) => expressionOf(params),
   },
   {
@@ -104,11 +135,6 @@ const columnsWith = (end: (query: ActiveQuery) => Promise<void>): readonly Colum
         <div class="quiet-text">{waitingFor ? `for ${waitWords[waitingFor]}` : waitedText(waitTime, timeText)}</div>
       </>
     ),
-    isNumber: true,
-  },
-  {
-    title: 'Cancel',
-    cell: (query) => <EndButton state={query.isOver ? 'over' : query.state} onEnd={() => end(query)} />,
     isNumber: true,
   },
 ];

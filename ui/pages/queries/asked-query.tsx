@@ -15,9 +15,11 @@ interface AskedQueryTextProps {
   readonly sender: QuerySender;
   /** When the request came; ISO 8601. */
   readonly startTime: string;
+  /** The member that has got it. */
+  readonly node: string | undefined;
 }
 
-export function AskedQueryText({ asked, sender, startTime }: AskedQueryTextProps) {
+export function AskedQueryText({ asked, sender, startTime, node }: AskedQueryTextProps) {
   const expression = expressionOf(asked.params);
   const address = queryPageAddress(asked, Date.parse(startTime));
   return (
@@ -32,6 +34,7 @@ export function AskedQueryText({ asked, sender, startTime }: AskedQueryTextProps
         <bdi>{visible(describeCall(asked))}</bdi>
         {' · '}
         <bdi>{visible(describeSender(sender))}</bdi>
+        {node && ` · at ${node}`}
         {address && (
           <>
             {' · '}

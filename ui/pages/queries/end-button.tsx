@@ -3,8 +3,10 @@ import { useEffect, useState } from 'preact/hooks';
 
 const forgetMs = 4_000;
 
+export const endings = { cancelled: 'Cancelled', finished: 'Finished', unknown: 'No response' };
+
 interface EndButtonProps {
-  readonly state: 'waiting' | 'running' | 'ending' | 'over';
+  readonly state: 'waiting' | 'running' | 'ending' | keyof typeof endings;
   readonly onEnd: () => Promise<void>;
 }
 
@@ -16,7 +18,8 @@ export function EndButton({ state, onEnd }: EndButtonProps) {
     const timer = window.setTimeout(() => setIsAsking(false), forgetMs);
     return () => window.clearTimeout(timer);
   }, [isAsking]);
-  const isDone = state === 'over' || state === 'ending' || isSent;
+  const ending = state in endings ? endings[state as keyof typeof endings] : undefined;
+  const isDone = ending !== undefined || state === 'ending' || isSent;
   const press = (event: MouseEvent): void => {
     // The second press of a double click is no answer. Keys count none.
     if (isDone || event.detail > 1) return;
@@ -25,7 +28,7 @@ export function EndButton({ state, onEnd }: EndButtonProps) {
     setIsSent(true);
     void onEnd().finally(() => setIsSent(false));
   };
-  const text = state === 'over' ? 'Cancelled' : isDone ? 'Cancelling …' : isAsking ? 'Really cancel?' : 'Cancel';
+  const text = ending ?? (isDone ? 'Cancelling …' : isAsking ? 'Really cancel?' : 'Cancel');
   return (
     // Not `disabled`, which would take the focus away.
     <button type="button" class={`end-button ${isAsking ? 'end-asking' : ''}`} aria-disabled={isDone} onClick={press}>

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeCall, describeSender, queryPageAddress, timeText } from './query-texts.ts';
-import { steadyRows } from './steady-rows.ts';
+import { endingOf, steadyRows } from './steady-rows.ts';
 
 const endS = Date.UTC(2026, 11, 20, 20) / 1000;
 
@@ -52,4 +52,14 @@ test('rows keep their places while somebody is among them', () => {
   for (let round = 0; round < 500; round++) many = steadyRows(many, rows('last', `${round}`), true);
   assert.equal(many.length, 52);
   assert.deepEqual(many[0], { id: 'last' });
+});
+
+test('a query that has left the list counts as cancelled only if somebody has cancelled it', () => {
+  const whole = { isComplete: true, unheardNodes: [], unaskedNodes: [] };
+  const withoutB = { ...whole, isComplete: false, unheardNodes: ['b'] };
+  assert.equal(endingOf({ state: 'running' }, false, whole), 'finished');
+  assert.equal(endingOf({ state: 'running' }, true, whole), 'cancelled');
+  assert.equal(endingOf({ state: 'ending' }, false, whole), 'cancelled');
+  assert.equal(endingOf({ state: 'running', node: 'a' }, false, withoutB), 'finished');
+  assert.equal(endingOf({ state: 'running', node: 'b' }, false, withoutB), 'unknown');
 });

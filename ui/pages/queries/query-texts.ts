@@ -60,6 +60,20 @@ export function describeSender({ clientIP, user, tenant, headers }: QuerySender)
     .join(', ');
 }
 
+/** The names are missing for the user of a tenant. */
+export interface Coverage {
+  readonly isComplete: boolean;
+  readonly unheardNodes: readonly string[];
+  readonly unaskedNodes: readonly string[];
+}
+
+export function coverageText({ unheardNodes, unaskedNodes }: Coverage): string {
+  if (unheardNodes.length > 0) return `No response from ${unheardNodes.join(', ')}.`;
+  if (unaskedNodes.length > 0)
+    return `The queries of ${unaskedNodes.join(', ')} are listed when all members are upgraded.`;
+  return 'The queries of some members are missing.';
+}
+
 /** Whoever asks for a time this near to the present means "now". */
 const nowMarginMs = 5 * 60_000;
 

@@ -1,5 +1,6 @@
 // Running queries come and go by the second. While somebody is among the rows, by pointer or keyboard, none of them moves: those that
 // have ended keep their places, so that no button comes under the pointer that was not aimed at, and none takes the focus along.
+import type { Coverage } from './query-texts.ts';
 
 export interface SteadyRow {
   readonly id: string;
@@ -21,4 +22,14 @@ export function steadyRows<Row extends SteadyRow>(
   const rows = [...kept, ...now.filter(({ id }) => !known.has(id))];
   let surplusCount = rows.filter(({ isOver }) => isOver).length - overRowsMax;
   return surplusCount <= 0 ? rows : rows.filter(({ isOver }) => !isOver || surplusCount-- <= 0);
+}
+
+/** What became of a query that has left the list. If its member is missing from the list, it may still run. */
+export function endingOf(
+  { state, node }: { readonly state: string; readonly node?: string },
+  isCancelledHere: boolean,
+  { isComplete, unheardNodes }: Coverage,
+): 'cancelled' | 'finished' | 'unknown' {
+  if (isCancelledHere || state === 'ending') return 'cancelled';
+  return (node === undefined ? !isComplete : unheardNodes.includes(node)) ? 'unknown' : 'finished';
 }

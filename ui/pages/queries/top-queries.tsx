@@ -9,7 +9,15 @@ import { FailureNotice } from '../../parts/notice.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
 import { WayDialog } from './way-dialog.tsx';
 import { AskedQueryText } from './asked-query.tsx';
-import { type AskedQuery, expressionOf, type QueryParams, type QuerySender, timeText } from './query-texts.ts';
+import { CoverageNotice } from './coverage.tsx';
+import {
+  type Coverage,
+  type AskedQuery,
+  expressionOf,
+  type QueryParams,
+  type QuerySender,
+  timeText,
+} from './query-texts.ts';
 
 const refreshMs = 15_000;
 
@@ -19,6 +27,7 @@ interface TopQuery extends AskedQuery {
   readonly evalTotalTime: number;
   readonly samplesRead: number;
   readonly longest: {
+    readonly node?: string;
     readonly startTime: string;
     readonly evalTotalTime: number;
     readonly params: QueryParams;
@@ -28,7 +37,7 @@ interface TopQuery extends AskedQuery {
   };
 }
 
-interface TopData {
+interface TopData extends Coverage {
   readonly since: string;
   readonly queries: readonly TopQuery[];
 }
@@ -47,6 +56,7 @@ export function TopQueries() {
       {!value && !error && <p class="result-empty">Loading …</p>}
       {value && (
         <>
+          <CoverageNotice coverage={value} />
           <p class="quiet-text">
             {value.queries.length === 0 ? 'No queries' : 'Each expression is listed with its longest run'} since{' '}
             {formatTime(Date.parse(value.since), zone.value).slice(11, 16)}.
@@ -57,7 +67,9 @@ export function TopQueries() {
                 label="Slowest queries"
                 columns={columnsWith(setShown)}
                 rows={value.queries}
-                rowKey={({ endpoint, params }) => JSON.stringify([endpoint, params])}
+                rowKey={({ endpoint, params, longest }) =>
+                  JSON.stringify([endpoint, params, longest.httpRequest.tenant])
+                }
               />
             </div>
           )}
@@ -73,6 +85,7 @@ const columnsWith = (show: (query: TopQuery) => void): readonly Column<TopQuery>
     title: 'Query',
     cell: ({ endpoint, params, isTruncated = false, longest }) => (
       <AskedQueryText
+        node={longest.node}
         asked={{ endpoint, params: { ...params, ...longest.params }, isTruncated }}
         sender={longest.httpRequest}
         startTime={longest.startTime}

@@ -1,0 +1,105 @@
+// The lines of the query log. They have the fields of Prometheus, and then Timbala's own.
+import { type ApiError, Parameters, type QueryEndpoint, type ReadStats, statsOf, tenantsOf } from '../../api/index.ts';
+import { reportIfBug, secondMs } from '../../base/index.ts';
+import { tenantsText } from '../../model/index.ts';
+import type { HttpRequest } from '../../ports/index.ts';
+import { parseDurationParameter, parseTimestampMs } from '../../promql/numbers/index.ts';
+import type { TypedQuery } from '../query/typed-query.ts';
+
+const headerLengthMax = 200;
+
+/** What came of a read. */
+export interface LoggedOutcome {
+  readonly endedMs: number;
+  readonly queuedMs: number;
+  readonly evaluationMs: number;
+  readonly stats: ReadStats;
+  readonly error: Pick<ApiError, 'type' | 'message'> | undefined;
+}
+
+export interface LoggedRequest {
+  /** Undefined for a call of a backup, whose body is not a form. */
+  readonly endpoint: QueryEndpoint | undefined;
+  readonly request: HttpRequest;
+  readonly parameterTexts: readonly string[];
+  readonly receivedMs: number;
+}
+
+const isoText = (timeMs: number): string => new Date(timeMs).toJSON() ?? String(timeMs);
+
+function lineOf(
+  params: object,
+  { endedMs, queuedMs, evaluationMs, stats, error }: LoggedOutcome,
+  origin: object,
+): string {
+  return JSON.stringify({
+    time: isoText(endedMs),
+    level: 'INFO',
+    source: 'timbala',
+    msg: 'promql query logged',
+    params,
+    error: error?.message,
+    stats: statsOf(stats, queuedMs, evaluationMs),
+    ...origin,
+    outcome: error?.type ?? 'success',
+  });
+}
+
+export function requestLine(asked: LoggedRequest, outcome: LoggedOutcome): string {
+  const { request } = asked;
+  const header = (name: string): string | undefined => request.header(name)?.slice(0, headerLengthMax);
+  return lineOf(paramsOf(asked), outcome, {
+    httpRequest: {
+      clientIP: request.clientAddress,
+      method: request.method,
+      path: request.path,
+      forwardedFor: header('x-forwarded-for'),
+      userAgent: header('user-agent'),
+    },
+    user: request.user || undefined,
+    tenant: tenantsText(tenantsOf(request)),
+    dashboard: header('x-dashboard-uid'),
+    panel: header('x-panel-id'),
+    grafanaUser: header('x-grafana-user'),
+  });
+}
+
+export function ruleLine({ text, timeMs, ruleGroup }: TypedQuery, tenant: string, outcome: LoggedOutcome): string {
+  const time = isoText(timeMs);
+  return lineOf({ end: time, query: text, start: time, step: 0 }, outcome, { ruleGroup, tenant });
+}
+
+/** The request is refused for a value that can't be parsed, and the line's error says so. */
+function orUndefined<Value>(parse: () => Value): Value | undefined {
+  try {
+    return parse();
+  } catch (error) {
+    return reportIfBug(error);
+  }
+}
+
+/** No text is cut, because a client could otherwise hide what it reads behind a comment. */
+function paramsOf({ endpoint, parameterTexts, receivedMs }: LoggedRequest): object {
+  const parameters = orUndefined(() => new Parameters(...parameterTexts)) ?? new Parameters();
+  const timesOf = (name: string): number[] =>
+    parameters.all(name).flatMap((text) => (text === '' ? [] : (orUndefined(() => parseTimestampMs(text)) ?? [])));
+  const query = parameters.get('query');
+  if (endpoint === 'query') {
+    const time = isoText(parameters.get('time') === '' ? receivedMs : (timesOf('time')[0] ?? receivedMs));
+    return { end: time, query, start: time, step: 0 };
+  }
+  // The queries of a remote read have a range each.
+  const edge = (name: string, order: number): string | undefined => {
+    const all = timesOf(name);
+    const [timeMs] = endpoint === 'remote_read' ? all.sort((a, b) => order * (a - b)) : all;
+    return timeMs === undefined ? undefined : isoText(timeMs);
+  };
+  const stepMs = endpoint === 'query_range' ? orUndefined(() => parseDurationParameter(parameters.get('step'))) : 0;
+  const selectors = [...parameters.all('match[]'), ...parameters.all('match')];
+  return {
+    end: edge('end', -1),
+    query: endpoint === 'query_range' || endpoint === 'query_exemplars' ? query : selectors.join(' or '),
+    start: edge('start', 1),
+    step: Math.trunc((stepMs ?? 0) / secondMs),
+  };
+}

@@ -1,0 +1,222 @@
+// The query log of a real process, beside that of a real Prometheus, and refused credentials in the audit log.
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { encodeReadRequest, wrapSnappy } from '../../src/wire/index.ts';
+import { startTestNode, until, writeHeaders } from '../fixtures/server/node.ts';
+import { Shell } from '../support/documented-commands.ts';
+import { findPrometheus, startPrometheus, startTimbala } from '../support/servers.ts';
+import { Client, webConfig } from '../tenants/support.ts';
+
+interface Line {
+  readonly [field: string]: unknown;
+  readonly params: { readonly query: string };
+  readonly httpRequest?: { readonly path: string };
+}
+
+const linesOf = (path: string): Line[] =>
+  existsSync(path)
+    ? readFileSync(path, 'utf8')
+        .split('\n')
+        .slice(0, -1)
+        .map((line) => JSON.parse(line) as Line)
+    : [];
+
+async function someLines(path: string, count: number, isWanted: (line: Line) => unknown = () => true): Promise<Line[]> {
+  await until(() => linesOf(path).filter(isWanted).length >= count, `${count} lines`);
+  return linesOf(path).filter(isWanted);
+}
+
+/** Such as `params.query: string`. */
+const fieldsOf = (value: unknown, path = ''): string[] =>
+  typeof value === 'object'
+    ? Object.entries(value ?? {}).flatMap(([key, inner]) => fieldsOf(inner, `${path}.${key}`))
+    : [`${path}: ${typeof value}`];
+
+function shellOf(t: TestContext): Shell {
+  const shell = new Shell();
+  t.after(() => shell.close());
+  return shell;
+}
+
+async function nodeWith(t: TestContext, path: string, web = '') {
+  const shell = shellOf(t);
+  const [configFile, webFile] = [join(shell.directory, 'timbala.yml'), join(shell.directory, 'web.yml')];
+  writeFileSync(configFile, `global: {query_log_file: ${path}}`);
+  writeFileSync(webFile, web);
+  const started = await startTestNode(undefined, {
+    'config-file': configFile,
+    ...(web && { 'web-config-file': webFile }),
+  });
+  t.after(() => started.node.close());
+  await started.node.ready;
+  return { ...started, shell, file: join(shell.directory, path) };
+}
+
+const binary = findPrometheus(3)?.path;
+
+test(
+  'the lines have the fields of Prometheus, and the same parameters',
+  { skip: !binary && 'SKIPPED, NOT PROVED: no Prometheus 3' },
+  async (t) => {
+    const { directory } = shellOf(t);
+    const config = 'global: {query_log_file: queries.log, evaluation_interval: 1s}\nrule_files: [rules.yml]\n';
+    const asked = [
+      [
+        'query',
+        { query: 'label_replace(\n vector(1),\r\n "a", \'"b\\\\\', "", ""\n) # \u2028 \u0007', time: '1700000000.5' },
+      ],
+      ['query_range', { query: 'vector(1)', start: '2024-01-31T13:00:00+01:00', end: '1706706000', step: '1m30s' }],
+      ['query', { query: 'label_replace(vector(1), "a", "b", "c", "(")', time: '1' }],
+    ] as const;
+    const logOf = async (name: string, start: typeof startTimbala): Promise<Line[]> => {
+      const own = join(directory, name);
+      mkdirSync(own);
+      writeFileSync(join(own, 'rules.yml'), 'groups: [{name: sums, rules: [{record: seven, expr: vector(7)}]}]');
+      const server = await start({ directory: own, config });
+      try {
+        for (const [path, form] of asked)
+          await (
+            await fetch(`${server.url}/api/v1/${path}`, { method: 'POST', body: new URLSearchParams(form) })
+          ).text();
+        const file = join(own, 'queries.log');
+        const ofRules = await someLines(file, 1, ({ ruleGroup }) => ruleGroup);
+        return [...(await someLines(file, asked.length, ({ httpRequest }) => httpRequest)), ...ofRules.slice(0, 1)];
+      } finally {
+        await server.stop();
+      }
+    };
+    const theirs = await logOf('prometheus', (options) => startPrometheus({ ...options, binary: binary ?? '' }));
+    const ours = await logOf('timbala', startTimbala);
+    assert.equal(ours.length, theirs.length);
+    for (const [index, expected] of theirs.entries()) {
+      const line = ours[index] as Line;
+      assert.deepEqual(
+        fieldsOf(expected).filter((field) => !fieldsOf(line).includes(field)),
+        [],
+      );
+      for (const field of ['level', 'msg', 'error', ...(expected.httpRequest ? ['params'] : [])])
+        assert.deepEqual(line[field], expected[field]);
+      assert.deepEqual({ ...line.httpRequest, ...expected.httpRequest }, { ...line.httpRequest });
+    }
+    assert.deepEqual(
+      ours.map(({ outcome }) => outcome),
+      ['success', 'success', 'execution', 'success'],
+    );
+    assert.deepEqual(
+      [ours[3]?.['ruleGroup'], ours[3]?.params.query],
+      [{ file: 'rules.yml', name: 'sums' }, 'vector(7)'],
+    );
+  },
+);
+
+test('every read is logged with its user, tenant, dashboard and outcome, and a reload opens the file again', async (t) => {
+  const { url, file, shell } = await nodeWith(t, 'queries.log', webConfig);
+  const shop = new Client(url, 'shop');
+  await shop.write({ __name__: 'orders' }, 1);
+  await shop.send('/api/v1/query?query=orders', { headers: { 'x-dashboard-uid': 'sales', 'x-panel-id': '4' } });
+  const [first] = await someLines(file, 1);
+  assert.deepEqual(first, {
+    ...first,
+    user: 'shop',
+    tenant: 'shop',
+    dashboard: 'sales',
+    panel: '4',
+    outcome: 'success',
+  });
+  assert.match(JSON.stringify(first?.['stats']), /"samplesRead":1,"seriesTouched":1/);
+
+  renameSync(file, `${file}.1`);
+  assert.equal((await new Client(url, 'operator').send('/-/reload', { method: 'POST' })).status, 200);
+  const paths = [
+    '/federate',
+    ...['series', 'labels', 'label/job/values', 'cardinality', 'search/metric_names'].map((path) => `/api/v1/${path}`),
+  ];
+  await shop.get('format_query', { query: 'orders' });
+  for (const path of paths) await shop.send(`${path}?match[]=orders`);
+  await shop.get('query_exemplars', { query: 'orders' });
+  const hidden = `# ${'x'.repeat(100_000)}\norders`;
+  await shop.send('/api/v1/query', { method: 'POST', body: new URLSearchParams({ query: hidden }) });
+  await shop.get('query', { query: 'orders{' });
+  const matchers = [{ name: '__name__', operator: '=', value: 'orders' } as const];
+  await shop.send('/api/v1/read', {
+    method: 'POST',
+    headers: writeHeaders,
+    body: wrapSnappy(encodeReadRequest([{ startMs: 0, endMs: 1000, matchers }])),
+  });
+  const expected = [
+    ...paths.map((path) => [path, 'orders', 'success']),
+    ['/api/v1/query_exemplars', 'orders', 'success'],
+    ['/api/v1/query', hidden, 'success'],
+    ['/api/v1/query', 'orders{', 'bad_data'],
+    ['/api/v1/read', '{__name__="orders"}', 'success'],
+  ];
+  assert.deepEqual(
+    (await someLines(file, expected.length)).map(({ httpRequest, params, outcome }) => [
+      httpRequest?.path,
+      params.query,
+      outcome,
+    ]),
+    expected,
+  );
+  assert.equal(linesOf(`${file}.1`).length, 1);
+
+  await shell.run(
+    'timbala export orders --format=csv --tenant=shop',
+    {},
+    { TIMBALA_HTTP_ADDR: url, TIMBALA_TOKEN: 'root' },
+  );
+  const [exported] = await someLines(
+    file,
+    1,
+    ({ user, httpRequest }) => user === 'root' && httpRequest?.path === '/api/v1/read',
+  );
+  assert.deepEqual([exported?.['outcome'], /orders/.test(exported?.params.query ?? '')], ['success', true]);
+  await shell.run('timbala backup --to=backups', {}, { TIMBALA_HTTP_ADDR: url, TIMBALA_TOKEN: 'operator' });
+  await someLines(file, 1, ({ user, httpRequest }) => user === 'operator' && httpRequest?.path === '/api/v1/backup');
+});
+
+test('a full disk, a pipe without a reader and a missing directory fail no query, and the lost lines are counted', async (t) => {
+  const pipe = join(shellOf(t).directory, 'pipe');
+  execFileSync('mkfifo', [pipe]);
+  for (const [path, reason] of [
+    ['/dev/full', /ENOSPC/],
+    [pipe, /ENXIO/],
+    ['missing/log', /ENOENT/],
+  ] as const) {
+    if (path === '/dev/full' && !existsSync(path)) continue;
+    const client = new Client((await nodeWith(t, path)).url);
+    for (let i = 0; i < 5; i++) assert.deepEqual(await client.values('vector(1)'), ['1']);
+    await until(
+      async () => (await client.send('/metrics')).text.includes('timbala_query_log_lost_lines_total 5\n'),
+      'five lost lines',
+    );
+    assert.match((await client.get('status/problems')).text, reason);
+  }
+});
+
+test('refused passwords and tokens are in the audit log, without what was typed', async (t) => {
+  const { url, log } = await nodeWith(t, 'queries.log', webConfig);
+  const query = (authorization?: string) =>
+    fetch(`${url}/api/v1/query?query=1`, { headers: authorization ? { authorization } : {} });
+  await query();
+  for (let i = 0; i < 3; i++) await query(`Basic ${btoa('shop:secret')}`);
+  await query(`Basic ${btoa('secret:wrong')}`);
+  await query('Bearer timbala_secret');
+  await query('Bearer sender');
+  await fetch(`${url}/login`, { method: 'POST', body: new URLSearchParams({ user: 'root', password: 'secret' }) });
+  const lines = log.lines.filter(({ event }) => event === 'access-refused').map(({ fields }) => fields);
+  assert.deepEqual(
+    lines.map(({ user, reason }) => [user, /^\w+/.exec(`${reason}`)?.[0]]),
+    [
+      ['shop', 'LOG_IN_REFUSED'],
+      [undefined, 'LOG_IN_REFUSED'],
+      [undefined, 'LOG_IN_REFUSED'],
+      ['sender', 'ROLE_MISSING'],
+      ['root', 'LOG_IN_REFUSED'],
+    ],
+  );
+  assert.doesNotMatch(JSON.stringify(lines), /secret/);
+});
