@@ -52,6 +52,16 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
     'cp -a /mnt/backup/node-2/',
     'timbala --data-directory=/var/lib/timbala --peers=10.1.0.1',
   ],
+  'test/e2e/fixing-data.long.test.ts': [
+    'timbala export room_celsius',
+    'timbala delete room_celsius',
+    'timbala import room.csv',
+    'timbala export queue_size',
+    'timbala import renamed.jsonl',
+    'timbala delete queue_size',
+    'timbala delete ',
+    'sed ',
+  ],
   'test/e2e/flood.ts': ['timbala config set limits limits.yml'],
   'test/e2e/import-bucket.long.test.ts': ['timbala import s3://'],
   'test/e2e/production.long.test.ts': [

@@ -16,6 +16,7 @@ import { parseBackupCommand, placesOf } from './backup-arguments.ts';
 import { parseBucketCommand } from './bucket-arguments.ts';
 import { parseClusterCommand } from './cluster-arguments.ts';
 import type { Environment, HelpCommand } from './command-options.ts';
+import { parseDeleteCommand } from './delete-arguments.ts';
 import { parseExportCommand } from './export-arguments.ts';
 import { parseForwardCommand } from './forward-arguments.ts';
 import { parseImportCommand } from './import-arguments.ts';
@@ -122,6 +123,11 @@ export const commands = {
     const files = { writeText: writeTextFile, openDirectory: (path: string) => new NodeDisk(path) };
     await (await import('./export.ts')).runExportCommand(parsed, { ...ports, ...files, isTerminal });
   }),
+  delete: command(
+    'shows the samples that selectors match, asks, and deletes them',
+    parseDeleteCommand,
+    async (parsed, ports) => (await import('./delete.ts')).runDeleteCommand(parsed, ports),
+  ),
   forward: command('sends stored samples to a remote_write receiver', parseForwardCommand, async (parsed, ports) =>
     (await import('./forward.ts')).runForwardCommand(parsed, ports),
   ),
