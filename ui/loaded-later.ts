@@ -3,6 +3,7 @@
 export { default as Alerts } from './pages/alerts/index.tsx';
 export { default as Cardinality } from './pages/cardinality/index.tsx';
 export { default as Cluster } from './pages/cluster/index.tsx';
+export { complete } from './parts/editor/completion.ts';
 export { default as Metrics } from './pages/metrics-explorer/index.tsx';
 export { NothingFound } from './pages/query/nothing-found.tsx';
 export { default as Queries } from './pages/queries/index.tsx';

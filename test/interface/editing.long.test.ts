@@ -128,10 +128,10 @@ test('an empty result says why, and Metrics offers a longer range', async (t) =>
   await run(page, 'load > 100');
   await page.getByText('the rest of the expression leaves none').waitFor();
   await run(page, 'ended{jbo=~"b.*"} or load{hots="h111"}');
-  await page.getByText('No such series has the label jbo.').waitFor();
+  await page.getByText('No series of this selector has the label jbo.').waitFor();
   await site.takeScreenshots('misspelt-label');
   await button(page, 'host').click();
-  await page.getByText('No such series has the value h111.').waitFor();
+  await page.getByText('No series of this selector has the value h111.').waitFor();
   await button(page, 'h11').click();
   await page.locator('.legend li', { hasText: 'h11' }).waitFor();
 
@@ -193,7 +193,7 @@ test('completion quotes names and finds new ones, Format keeps comments, and a d
   await page.goto(`${node.url}/docs/`);
   await page.getByRole('searchbox').fill('How do I restore a backup?');
   const links = page.getByLabel('Search results').getByRole('link');
-  assert.match(await links.first().innerText(), /restor/i);
+  assert.match(await links.first().innerText(), /› Restore$/);
   const second = await links.nth(1).getAttribute('href');
   await page.keyboard.press('ArrowDown');
   await site.takeScreenshots('manual-question');

@@ -47,7 +47,7 @@ export class MetricNames {
 
   /** Names that somebody may have meant who wrote `text`, the nearest first. */
   meantBy(text: string, countMax: number): string[] {
-    const typosMax = Math.min(3, Math.floor(text.length / 4));
+    const typosMax = Math.min(3, Math.floor((text.length + 1) / 4));
     return this.names
       .map((name) => ({ name, typos: typosBetween(text, name, typosMax) }))
       .filter(({ typos }) => typos <= typosMax)

@@ -64,9 +64,10 @@ export const histogramSummary = ({ count, sum }: HistogramValue): string => `cou
 
 const brackets = ['(]', '[)', '()', '[]'];
 
-export const bucketTexts = ({ buckets = [] }: HistogramValue): string[] =>
+export const bucketTexts = ({ buckets = [] }: HistogramValue, show = (bound: string) => bound): string[] =>
   buckets.map(
-    ([rule, lower, upper, count]) => `${brackets[rule]?.[0]}${lower}, ${upper}${brackets[rule]?.[1]}: ${count}`,
+    ([rule, lower, upper, count]) =>
+      `${brackets[rule]?.[0]}${show(lower)}, ${show(upper)}${brackets[rule]?.[1]}: ${count}`,
   );
 
 export const valueText = (value: SampleValue): string =>

@@ -9,6 +9,7 @@ export interface Section {
 }
 
 const excerptLength = 160;
+const titleScore = 1.5;
 
 /** People ask in sentences, and these words would decide which section matches. */
 const fillers = new Set(
@@ -50,7 +51,10 @@ export function findSections(sections: readonly Section[], search: string): Sect
       const countIn = (text: string): number => text.toLowerCase().split(word).length - 1;
       return Math.log1p(30 * countIn(section.heading) + 10 * countIn(section.page) + countIn(section.text));
     });
-    return scores.includes(0) ? [] : { section, score: scores.reduce((a, b) => a + b, 0) };
+    // A heading that says nothing else is about the search.
+    const titles = section.heading.toLowerCase().split(' ');
+    const isTitle = titles.every((title) => words.some((word) => title.startsWith(word)));
+    return scores.includes(0) ? [] : { section, score: scores.reduce((a, b) => a + b, isTitle ? titleScore : 0) };
   });
   return scored
     .sort((a, b) => b.score - a.score)

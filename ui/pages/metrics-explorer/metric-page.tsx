@@ -162,6 +162,7 @@ interface LabelTableProps {
 }
 
 function LabelTable({ labels, filters, onToggle, seriesCount, isCut }: LabelTableProps) {
+  if (labels.length === 0) return null;
   const count = seriesCount.toLocaleString('en');
   return (
     <section class="metric-labels">

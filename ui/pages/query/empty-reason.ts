@@ -1,6 +1,6 @@
 // Why a selector has given no series, found by asking the node. Most often a name or a value is misspelt.
 import { MetricNames, metricNames, youngNamesMs } from '../../base/metric-names.ts';
-import { askByForm, ask } from '../../base/node-api.ts';
+import { ask, askByForm } from '../../base/node-api.ts';
 import { nameLabel, type QueryData, selectorOf, seriesOf } from '../../base/series.ts';
 import type { TimeWindow } from '../../base/time-window.ts';
 import { type Selection, shiftOf, type Written } from '../../parts/editor/selectors.ts';
@@ -51,8 +51,8 @@ export async function emptyReason(selection: Selection, steps: TimeWindow, signa
   if (!(await hasSeries())) return (await findMisspelling(selection, signal)) ?? { kind: 'never' };
   const [start, end] = [shiftOf(selection, steps.startS), shiftOf(selection, steps.endS)];
   if (!(await hasSeries({ start: start - lookBackS, end: end + steps.stepS }))) return { kind: 'other-time' };
-  if (steps.stepS <= lookBackS) return { kind: 'matches' };
   const atSteps = { query: selector, start, end, step: steps.stepS, limit: 1 };
-  const { data } = await askByForm<QueryData>('query_range', atSteps, signal);
-  return { kind: seriesOf(data).length > 0 ? 'matches' : 'between-steps' };
+  if (seriesOf((await askByForm<QueryData>('query_range', atSteps, signal)).data).length > 0)
+    return { kind: 'matches' };
+  return { kind: steps.stepS > lookBackS ? 'between-steps' : 'other-time' };
 }

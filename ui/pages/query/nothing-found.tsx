@@ -15,7 +15,7 @@ import { PanelChange } from './view-props.ts';
 const selectorsMax = 8;
 
 const advice = {
-  never: 'has never had a series. Each of its matchers must hold, so try fewer.',
+  never: 'matches no stored series, at any time. Try fewer matchers.',
   'other-time': 'has series, but not in this time range. Try a longer range, or another end.',
   'between-steps': 'has samples in this range, but they lie between two steps. Try a shorter range, or a smaller step.',
 } as const;
@@ -47,7 +47,7 @@ export function NothingFound({ state: { expressions, rangeS, endMs, stepS }, ins
       })),
     );
   });
-  const findings = isLoading || error ? undefined : value;
+  const findings = isLoading || error || value?.length === 0 ? undefined : value;
   const isInRange = findings?.every(({ reason }) => reason.kind === 'matches' || reason.kind === 'between-steps');
   const replace = (index: number, { written }: Misspelling, meant: string): void =>
     change({ expressions: expressions.with(index, written.replacedBy(meant)) });
@@ -85,7 +85,7 @@ export function NothingFound({ state: { expressions, rangeS, endMs, stepS }, ins
 function Misspelt({ kind, written, meant, onChoose }: Misspelling & { readonly onChoose: (meant: string) => void }) {
   return (
     <p>
-      {kind === 'metric' ? 'There is no metric' : `No such series has the ${kind}`}{' '}
+      {kind === 'metric' ? 'There is no metric' : `No series of this selector has the ${kind}`}{' '}
       <bdi class="series-name">{visible(written.text)}</bdi>.{meant.length > 0 && ' Did you mean '}
       {meant.map((each, index) => (
         <span key={each}>

@@ -1,10 +1,10 @@
 // PromQL for the editor: its grammar, what is offered while somebody types, and what is wrong.
+import type { CompletionSource } from '@codemirror/autocomplete';
 import { LRLanguage } from '@codemirror/language';
 import { linter } from '@codemirror/lint';
 import type { Extension } from '@codemirror/state';
 import { HybridLint } from '@prometheus-io/codemirror-promql/dist/esm/lint/hybrid.js';
 import { parser } from '@prometheus-io/lezer-promql';
-import { complete } from './completion.ts';
 
 const language = LRLanguage.define({
   parser: parser.configure({ top: 'PromQL' }),
@@ -13,6 +13,13 @@ const language = LRLanguage.define({
     commentTokens: { line: '#' },
   },
 });
+
+/** Its code is loaded with the first key. If that fails, typing goes on without it. */
+const complete: CompletionSource = (context) =>
+  import('../../loaded-later.ts').then(
+    (later) => later.complete(context),
+    () => null,
+  );
 
 export function promql(): Extension {
   return [language, language.data.of({ autocomplete: complete }), linter(new HybridLint().promQL())];
