@@ -123,6 +123,7 @@ export const gateFiles = [
   'src/storage/ingester/metadata-store.long.test.ts',
   'test/e2e/web-page.long.test.ts',
   'test/interface/log-in.long.test.ts',
+  'test/interface/odd-labels.long.test.ts',
   'test/node/peer-protection.long.test.ts',
   'test/operator/node.long.test.ts',
   'test/interface/sign-on.long.test.ts',

@@ -62,6 +62,15 @@ test('a node dies while the page is open: what happened, what is at risk, and wh
     await other.takeScreenshots('navigation-one-away');
 
     // Nothing is decided before somebody has read what it means.
+    await event.getByRole('button', { name: 'Remove …' }).waitFor();
+    const reader = await page.context().newPage();
+    const data = { isLogInOn: true, name: 'rita', roles: ['read'] };
+    await reader.route('**/status/user', (route) => route.fulfill({ json: { status: 'success', data } }));
+    await reader.goto(page.url());
+    await reader.getByRole('button', { name: 'rita' }).waitFor();
+    await reader.getByRole('table', { name: 'Nodes' }).getByText('does not respond').waitFor();
+    assert.equal(await reader.getByRole('button', { name: /Remove|Decommission/ }).count(), 0);
+    await reader.close();
     await event.getByRole('button', { name: 'Remove …' }).click();
     const dialog = page.getByRole('dialog', { name: `Remove ${c.gossipAddress}` });
     await dialog.getByText(/removed permanently/).waitFor();

@@ -77,8 +77,8 @@ test('the page Rules names a rule that external labels can break', async (t) => 
   const browser = await openBrowser();
   if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
   t.after(() => browser.close());
-  const config =
-    '{global: {external_labels: {site: north}}, alerting: null, scrape_configs: [{job_name: none}], timbala: {store_external_labels: true}}';
+  const config = `{global: {external_labels: {site: north}}, alerting: null, scrape_configs: [{job_name: none}],
+    timbala: {store_external_labels: true}}`;
   const node = await startTimbala({ directory: scratchFolder(), config, extraArguments: ['--scrape=on'] });
   t.after(() => node.kill());
   const rules = [
