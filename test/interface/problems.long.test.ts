@@ -97,6 +97,7 @@ timbala:
     `series 2000000 ${path}, line 7`,
     `metrics orders_total 10 ${path}, line 8`,
     'series_per_metric none default',
+    'max_sample_age none default',
   ]);
   assert.deepEqual(await rowsOf(page, 'Drops'), [
     `drop {job="load-test", note="<img src=x onerror=alert(1)>"} ${path}, line 10`,

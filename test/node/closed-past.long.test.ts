@@ -189,10 +189,8 @@ test('by default a write to the past is stored, and only the member that gets it
     };
     assert.deepEqual([line, others], [{ ...line, ...expected }, []]);
     assert.equal(line?.['series'], name);
-    assert.match(
-      await get(cluster.at(1), '/api/v1/status/problems'),
-      new RegExp(`The sender ${user} at 127.0.0.1 \\(for 10.1.2.3\\) has written`),
-    );
+    const named = `The sender ${user} at 127.0.0.1 (for 10.1.2.3) has written`;
+    await until(async () => (await get(cluster.at(1), '/api/v1/status/problems')).includes(named), named);
   }
   const counts = await Promise.all(
     cluster.nodes.map(

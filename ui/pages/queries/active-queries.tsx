@@ -78,7 +78,6 @@ export function ActiveQueries() {
       {!value && !error && <p class="result-empty">Loading …</p>}
       {value && (
         <>
-          <CoverageNotice coverage={value} />
           <p class="quiet-text">{countText(value)}</p>
           {value.queries.length > 0 && (
             <div ref={place} class={`active-queries ${error ? 'outdated' : ''}`}>
@@ -90,6 +89,8 @@ export function ActiveQueries() {
               />
             </div>
           )}
+          {/* Below the rows, so that it does not move them. */}
+          <CoverageNotice coverage={value} />
         </>
       )}
     </section>
