@@ -26,15 +26,21 @@ const coverageFields = [
   'intervalMinMs',
 ] as const satisfies readonly (keyof Coverage)[];
 
+const isSame = (a: Coverage, b: Coverage): boolean => coverageFields.every((field) => a[field] === b[field]);
+
 /** Sorts stored series into cohorts. All series of a target have the same timestamps, so there are few. */
 export class Census {
   readonly #byKey = new Map<string, Cohort & { readonly ids: bigint[] }>();
+  #last: (Cohort & { readonly ids: bigint[] }) | undefined;
 
   add(variant: Labels, coverage: Coverage, id: bigint): void {
-    const key = `${coverageFields.map((field) => coverage[field]).join()} ${variant.key()}`;
-    const cohort = this.#byKey.get(key);
-    if (cohort) cohort.ids.push(id);
-    else this.#byKey.set(key, { variant, coverage, ids: [id] });
+    let cohort = this.#last;
+    if (cohort?.variant !== variant || !isSame(cohort.coverage, coverage)) {
+      const key = `${coverageFields.map((field) => coverage[field]).join()} ${variant.key()}`;
+      cohort = { variant, coverage, ids: this.#byKey.get(key)?.ids ?? [] };
+      this.#byKey.set(key, (this.#last = cohort));
+    }
+    cohort.ids.push(id);
   }
 
   get cohorts(): Cohort[] {

@@ -11,6 +11,7 @@ import {
   type RollupField,
   type Rollups,
   type SampleBuffer,
+  type SamplesNeed,
   someHave,
   sortedList,
   valueIn,
@@ -98,8 +99,9 @@ export class ShareSeries {
       return pickedList(stored, step, () => [...stored.keys()].filter((index) => isOf(leads.usual, index)));
     }
     const led: SelectedSeries[] = [];
+    const idAt = this.#idsOf(stored);
     for (const [index, series] of stored.entries()) {
-      const lead = listed.get(this.#idOf(series)) ?? leads.usual;
+      const lead = listed.get(idAt(index)) ?? leads.usual;
       if (lead === 'none') this.#name(this.#shown(series));
       else if (isOf(lead, index)) led.push(series);
       const paused = pause();
@@ -122,10 +124,12 @@ export class ShareSeries {
     const admit = (additional: number): void => control.addBytes(sampleBytes * additional);
     const reader = new CoverageReader(widened(request, -neighbourMs), admit);
     const census = new Census();
-    for (const series of await this.#select(request, control)) {
+    const stored = await this.#select(request, control);
+    const [variantAt, idAt] = [this.#variantsOf(stored), this.#idsOf(stored)];
+    for (const [index, series] of stored.entries()) {
       control.check();
       const coverage = reader.read(series);
-      if (coverage) census.add(this.#variantOf(series), coverage, this.#idOf(series));
+      if (coverage) census.add(variantAt(index), coverage, idAt(index));
       const paused = pause();
       if (paused) await paused;
     }
@@ -138,6 +142,28 @@ export class ShareSeries {
 
   #variantOf({ labels }: SelectedSeries): Labels {
     return labels.filter((name) => this.#hidden.includes(name));
+  }
+
+  /** Gives the variants by index. Neighbours with the same variant get the same object, for which no labels are decoded. */
+  #variantsOf(stored: readonly SelectedSeries[]): (index: number) => Labels {
+    const columns = this.#hidden.flatMap((name) => columnOf(stored, name) ?? []);
+    let [knownAt, known]: [number, Labels | undefined] = [0, undefined];
+    return (index) => {
+      if (known && columns.every(({ numbers }) => numbers[index] === numbers[knownAt])) return known;
+      knownAt = index;
+      return (known = this.#variantOf(stored[index] as SelectedSeries));
+    };
+  }
+
+  /** Gives the ids by index. They stay with the list, because each evaluation of a rule takes a census. 0 means not computed yet. */
+  #idsOf(stored: readonly SelectedSeries[]): (index: number) => bigint {
+    const ids = factOf(
+      stored,
+      `ids by ${this.#replica?.key}`,
+      () => new BigUint64Array(stored.length),
+      ({ byteLength }) => byteLength,
+    );
+    return (index) => ids[index] || (ids[index] = this.#idOf(stored[index] as SelectedSeries));
   }
 
   #shown({ labels }: SelectedSeries): Labels {
@@ -171,8 +197,8 @@ class LedSeries implements SelectedSeries {
     return (this.#labels ??= this.#shownOf(this.#series));
   }
 
-  read(into: SampleBuffer, range?: TimeRange): void {
-    this.#series.read(into, range);
+  read(into: SampleBuffer, range?: TimeRange, need?: SamplesNeed): void {
+    this.#series.read(into, range, need);
   }
 
   readRollups(into: Rollups, field: RollupField): void {

@@ -3,6 +3,8 @@
 //
 // Which samples count depends on their neighbours, so copies are selected for a wider range than the query asks for. Five minutes more are
 // enough for most. Series that are scraped less often are selected again, for a range that holds their neighbours.
+//
+// Usually the first server has no gap. That is found out once, while selecting, and the pair is then read as that server's series.
 import { hourMs } from '../../base/index.ts';
 import {
   bytesOfIndexes,
@@ -12,6 +14,7 @@ import {
   type Rollups,
   RollupUniter,
   type SampleBuffer,
+  type SamplesNeed,
   someHave,
   unitedList,
 } from '../../model/index.ts';
@@ -30,10 +33,13 @@ import type {
 import { readPairedRollups } from './paired-rollups.ts';
 import type { ReplicaLabels } from './replica-labels.ts';
 import { intervalMaxMs, neighbourMs } from './shown-samples.ts';
-import { clipped, CopiesReader, widened } from './unite-copies.ts';
+import { around, clipped, CopiesReader, widened } from './unite-copies.ts';
 
 /** The further ranges that are tried. The first spares a day of samples if a frequent scrape has only paused. */
 const furtherReachesMs = [hourMs, intervalMaxMs];
+
+/** A list that has too few series for its limit is asked for again, with so many times the copies. */
+const limitGrowth = 4;
 
 /** What the pairs of a request share. */
 interface PairReading {
@@ -47,6 +53,8 @@ interface PairReading {
 class Pair implements SelectedSeries {
   copies: readonly SelectedSeries[];
   selected: TimeRange;
+  /** True if the first copy is all that the series shows. */
+  isFirstEnough = false;
   readonly #first: SelectedSeries;
   readonly #reading: PairReading;
 
@@ -71,8 +79,10 @@ class Pair implements SelectedSeries {
     return { read: (into, range = asked) => reader.readStarts(this, clipped(range, asked), into) };
   }
 
-  read(into: SampleBuffer, range = this.#reading.asked): void {
-    this.#reading.reader.read(this, clipped(range, this.#reading.asked), into);
+  read(into: SampleBuffer, range = this.#reading.asked, need?: SamplesNeed): void {
+    const within = clipped(range, this.#reading.asked);
+    if (this.isFirstEnough) this.#first.read(into, within, need);
+    else this.#reading.reader.read(this, within, into);
   }
 
   readRollups(into: Rollups, field: RollupField): void {
@@ -141,11 +151,16 @@ export class PairedQueryable implements Queryable {
   async #selectNeighbours(all: readonly RequestedPairs[], reader: CopiesReader, control: QueryControl): Promise<void> {
     let lacking = all;
     let reachMs = neighbourMs;
-    const needsMore = ({ copies }: Pair, range: TimeRange): boolean => {
+    const needsMore = (pair: Pair, request: SelectRequest): boolean => {
       control.check();
+      const { copies } = pair;
+      // In the place of rollups, other nodes would have to send the samples of later servers.
+      const shown = reachMs === neighbourMs && !request.rollups ? reader.shownCopies(pair, request) : undefined;
+      pair.isFirstEnough = shown === 'first';
+      if (shown) return false;
       // All samples of a series without replica labels count.
       const isCopied = copies.length > 1 || copies.some((copy) => this.#replica.areOn(copy.labels));
-      return isCopied && reader.needsMore(copies, range, reachMs);
+      return isCopied && reader.needsMore(copies, request, reachMs);
     };
     for (const furtherMs of furtherReachesMs) {
       lacking = lacking
@@ -172,18 +187,15 @@ export class PairedQueryable implements Queryable {
   }
 
   async series(request: LabelRequest, control: QueryControl): Promise<Labels[]> {
-    const found = await this.#inner.series(request, control);
-    if (this.#isNamed(request) || !found.some((labels) => this.#replica.areOn(labels))) return found;
     const { limit = Infinity } = request;
-    const shown = this.#replica
-      .group(
-        found.map((labels) => ({ labels })),
-        control,
-      )
-      .map(({ labels }) => labels);
-    // The limit counted copies: there may be more series.
-    if (shown.length >= limit || found.length < limit) return shown;
-    return this.series({ ...request, limit: undefined }, control);
+    for (let copiesMax = request.limit; ;) {
+      const found = await this.#inner.series({ ...request, limit: copiesMax }, control);
+      if (this.#isNamed(request) || !found.some((labels) => this.#replica.areOn(labels))) return found;
+      const shown = this.#replica.shownOf(found, control);
+      // The limit counted copies: there may be more series.
+      if (copiesMax === undefined || shown.length >= limit || found.length < copiesMax) return shown;
+      copiesMax *= limitGrowth;
+    }
   }
 
   async labelNames(request: LabelRequest, control: QueryControl): Promise<string[]> {
@@ -205,7 +217,7 @@ function pairsOf(series: readonly SelectedSeries[], reading: PairReading, contro
     replica
       .group(series.map(checking(control, ({ labels }, index) => ({ labels, index }))), control)
       .map(({ copies }) => copies.map(({ index }) => index));
-  const selected = widened(asked, neighbourMs);
+  const selected = around(asked, neighbourMs);
   const copyAt = (index: number): SelectedSeries => series[index] as SelectedSeries;
   const groups = factOf(series, key, group, bytesOfIndexes);
   const pairs = groups.map((indexes) => new Pair(indexes.map(copyAt), selected, reading));

@@ -2,6 +2,7 @@
 //
 // The Prometheus Operator labels series with the name of their pod. Shards differ in that name too, but are no copies. So unless the
 // operator lists this label, only the number at its end tells servers apart, and queries see the *stem* before it.
+import { mapChecked, sortChecked } from '../../base/index.ts';
 import { compareUtf8, columnOf, factOf, Labels, type Matcher, matchersFor } from '../../model/index.ts';
 import { checking, WorkMeter } from '../operators/work-meter.ts';
 import type { QueryControl } from '../queryable.ts';
@@ -13,7 +14,9 @@ const podName = 'prometheus_replica';
 
 /** Empty if it says no more than the Operator's label `prometheus`, as for the pods of an object without shards. */
 function stemOf(labels: Labels): string {
-  const stem = labels.get(podName).replace(/(?<!\d)\d+$/, '');
+  const pod = labels.get(podName);
+  if (pod === '') return '';
+  const stem = pod.replace(/(?<!\d)\d+$/, '');
   const object = labels.get('prometheus').split('/')[1];
   return stem === `prometheus-${object}-` || stem === `prom-agent-${object}-` ? '' : stem;
 }
@@ -82,13 +85,25 @@ export class ReplicaLabels {
   removeFrom(labels: Labels): Labels {
     if (!this.areOn(labels)) return labels;
     let removed = this.#removed.get(labels);
-    if (!removed) this.#removed.set(labels, (removed = this.#withStem(labels.without(...this.names), labels)));
+    if (!removed) this.#removed.set(labels, (removed = this.#withoutServer(labels)));
     return removed;
   }
 
-  #withStem(shown: Labels, stored: Labels): Labels {
+  #withoutServer(stored: Labels): Labels {
+    const shown = stored.without(...this.names);
     const stem = this.areOfPods ? stemOf(stored) : '';
     return stem === '' ? shown : shown.with(podName, stem);
+  }
+
+  /** The series of these copies, sorted. The copies of each server are in order already, which makes sorting cheap. */
+  shownOf(copies: readonly Labels[], control: QueryControl): Labels[] {
+    const check = (): void => control.check();
+    const shown = sortChecked(
+      mapChecked(copies, (labels) => this.#withoutServer(labels), check),
+      Labels.compare,
+      check,
+    );
+    return shown.filter((labels, at) => at === 0 || !labels.equals(shown[at - 1] as Labels));
   }
 
   /** Sorted by labels. */

@@ -28,22 +28,36 @@ const noTimes = new Float64Array();
 
 /** Valid until the buffer changes. */
 export function timelineOf(samples: SampleBuffer): CopyTimeline {
-  const floatsMs = samples.timestampsMs.subarray(0, samples.count);
-  const { mayHoldStale, histograms } = samples;
-  const liveMs = mayHoldStale ? floatsMs.filter((_, i) => !samples.isStale(i)) : floatsMs;
-  return {
-    samplesMs: histograms ? joinTimes(liveMs, histograms.timestampsMs) : liveMs,
-    markersMs: liveMs.length < floatsMs.length ? floatsMs.filter((_, i) => samples.isStale(i)) : noTimes,
-  };
+  const { count, timestampsMs, histograms } = samples;
+  const markersCount = markersCountOf(samples);
+  let liveMs: Float64Array = timestampsMs.subarray(0, count);
+  let markersMs = noTimes;
+  if (markersCount > 0) {
+    [liveMs, markersMs] = [new Float64Array(count - markersCount), new Float64Array(markersCount)];
+    for (let i = 0, marker = 0; i < count; i++) {
+      if (samples.isStale(i)) markersMs[marker++] = timestampsMs[i] as number;
+      else liveMs[i - marker] = timestampsMs[i] as number;
+    }
+  }
+  return { samplesMs: histograms ? joinTimes(liveMs, histograms.timestampsMs) : liveMs, markersMs };
+}
+
+function markersCountOf(samples: SampleBuffer): number {
+  let count = 0;
+  for (let i = 0; samples.mayHoldStale && i < samples.count; i++) if (samples.isStale(i)) count++;
+  return count;
 }
 
 /** The ascending timestamps of two ascending lists. */
 function joinTimes(some: Float64Array, others: ArrayLike<number>): Float64Array {
   if (others.length === 0) return some;
   const all = new Float64Array(some.length + others.length);
-  all.set(some);
-  all.set(others, some.length);
-  return some.length === 0 ? all : all.sort();
+  for (let at = 0, inSome = 0, inOthers = 0; at < all.length; at++) {
+    const isOfSome =
+      inOthers === others.length || (inSome < some.length && (some[inSome] as number) <= (others[inOthers] as number));
+    all[at] = (isOfSome ? some[inSome++] : others[inOthers++]) as number;
+  }
+  return all;
 }
 
 function within(timesMs: Float64Array, { startMs, endMs }: TimeRange): Float64Array {
@@ -83,9 +97,48 @@ function gapFillers(own: CopyTimeline, earlierMs: Float64Array, { startMs, endMs
     while (next < earlierMs.length && (earlierMs[next] as number) < timeMs) next++;
     const beforeMs = timeMs - timeAt(earlierMs, next - 1);
     const afterMs = timeAt(earlierMs, next) - timeMs;
-    if (Math.min(beforeMs, afterMs) > distanceMin(intervalAt(own, i), beforeMs + afterMs)) fillersMs.push(timeMs);
+    if (fillsGap(beforeMs, afterMs, intervalAt(own, i))) fillersMs.push(timeMs);
   }
   return fillersMs;
+}
+
+export const hasMarkers = (samples: SampleBuffer): boolean => markersCountOf(samples) > 0;
+
+/** True if there are only floats, and the outermost have a neighbour within `neighbourMs`. `lacksNeighbour` is then false. */
+export function hasNeighbours({ count, timestampsMs, histograms }: SampleBuffer): boolean {
+  if (histograms || count === 1) return false;
+  return (
+    count === 0 ||
+    ((timestampsMs[1] as number) - (timestampsMs[0] as number) <= neighbourMs &&
+      (timestampsMs[count - 1] as number) - (timestampsMs[count - 2] as number) <= neighbourMs)
+  );
+}
+
+/**
+ * True if the first server hides all that a later one has in `range`. Both must have only floats without markers, and be read with
+ * `neighbourMs` more on both sides. False for a longer scrape interval than that, because it may depend on samples that were not read.
+ */
+export function hidesAll(first: SampleBuffer, later: SampleBuffer, { startMs, endMs }: TimeRange): boolean {
+  const { timestampsMs: firstMs, count: firstCount } = first;
+  const { timestampsMs: laterMs, count } = later;
+  for (let i = 0, next = 0; i < count && (laterMs[i] as number) <= endMs; i++) {
+    const timeMs = laterMs[i] as number;
+    if (timeMs < startMs) continue;
+    while (next < firstCount && (firstMs[next] as number) < timeMs) next++;
+    const beforeMs = next > 0 ? timeMs - (firstMs[next - 1] as number) : Infinity;
+    const afterMs = next < firstCount ? (firstMs[next] as number) - timeMs : Infinity;
+    const intervalMs = Math.min(
+      i > 0 ? timeMs - (laterMs[i - 1] as number) : Infinity,
+      i + 1 < count ? (laterMs[i + 1] as number) - timeMs : Infinity,
+    );
+    if (intervalMs > neighbourMs || fillsGap(beforeMs, afterMs, intervalMs)) return false;
+  }
+  return true;
+}
+
+/** `beforeMs` and `afterMs` are the distances of a sample to those of earlier servers. */
+function fillsGap(beforeMs: number, afterMs: number, intervalMs: number): boolean {
+  return Math.min(beforeMs, afterMs) > distanceMin(intervalMs, beforeMs + afterMs);
 }
 
 /** True if a gap between two samples shows no stale marker of a later server, nor a sample whose interval is `intervalMs` or more. */
@@ -128,7 +181,8 @@ export function lacksNeighbour(
   reachMs: number,
 ): boolean {
   const timesMs = joinTimes(samplesMs, markersMs);
-  const [outer, inner] = side === 'start' ? [0, 1] : [timesMs.length - 1, timesMs.length - 2];
+  const outer = side === 'start' ? 0 : timesMs.length - 1;
+  const inner = side === 'start' ? 1 : outer - 1;
   const timeMs = timeAt(timesMs, outer);
   if (timeMs < range.startMs || timeMs > range.endMs) return false;
   const knownMs = reachMs + (side === 'start' ? timeMs - range.startMs : range.endMs - timeMs);

@@ -5,6 +5,9 @@ import { mergeSamples, SampleBuffer } from '../../model/index.ts';
 import type { SelectedSeries, TimeRange } from '../queryable.ts';
 import {
   type CopyTimeline,
+  hasMarkers,
+  hasNeighbours,
+  hidesAll,
   hidesRareSamples,
   intervalMaxMs,
   lacksNeighbour,
@@ -34,8 +37,12 @@ const sides = ['start', 'end'] as const;
 /** Reading both ends of a shorter range would decode the same chunks twice. */
 const readWholeMs = windowMs;
 
+export function around({ startMs, endMs }: TimeRange, byMs: number): TimeRange {
+  return { startMs: startMs - byMs, endMs: endMs + byMs };
+}
+
 export function widened<Range extends TimeRange>(range: Range, byMs: number): Range {
-  return { ...range, startMs: range.startMs - byMs, endMs: range.endMs + byMs };
+  return { ...range, ...around(range, byMs) };
 }
 
 export function clipped(range: TimeRange, { startMs, endMs }: TimeRange): TimeRange {
@@ -56,9 +63,29 @@ export class CopiesReader {
     this.#scratch = new SampleBuffer(256, admit);
   }
 
+  /**
+   * Which copies the series shows in `range`: only the `first`, or `several` for which no wider selection is needed. Undefined if one look
+   * cannot tell. `selected` has `neighbourMs` more on both sides.
+   */
+  shownCopies({ copies, selected }: SelectedCopies, range: TimeRange): 'first' | 'several' | undefined {
+    if (range.endMs - range.startMs > readWholeMs) return undefined;
+    const first = this.#scratch;
+    const later = this.#picked;
+    copies[0]?.read(first, selected);
+    if (!hasNeighbours(first)) return undefined;
+    let isHidden = !hasMarkers(first);
+    // Each copy is compared with the first alone. The samples of servers between them could only hide more.
+    for (let server = 1; server < copies.length; server++) {
+      copies[server]?.read(later, selected);
+      if (!hasNeighbours(later)) return undefined;
+      isHidden &&= !hasMarkers(later) && hidesAll(first, later, range);
+    }
+    return isHidden ? 'first' : 'several';
+  }
+
   /** True if copies that were selected with `reachMs` around `range` must be selected with more. */
   needsMore(copies: readonly SelectedSeries[], range: TimeRange, reachMs: number): boolean {
-    const selected = widened(range, reachMs);
+    const selected = around(range, reachMs);
     if (range.endMs - range.startMs > readWholeMs) {
       return copies.some((copy) =>
         sides.some((side) => lacksNeighbour(this.#outermost(copy, side, selected), side, range, reachMs)),
@@ -78,7 +105,7 @@ export class CopiesReader {
     const samples = this.#scratch;
     const edgeMs = side === 'start' ? selected.startMs : selected.endMs;
     for (const depthMs of [4 * neighbourMs, 2 * intervalMaxMs]) {
-      copy.read(samples, clipped(widened({ startMs: edgeMs, endMs: edgeMs }, depthMs), selected));
+      copy.read(samples, clipped(around({ startMs: edgeMs, endMs: edgeMs }, depthMs), selected));
       if (samples.count + (samples.histograms?.encoded.length ?? 0) >= 2) break;
     }
     return timelineOf(samples);
@@ -118,13 +145,16 @@ export class CopiesReader {
     const readAll = (reachMs: number, limit: number): SampleBuffer[] =>
       copies.map((copy, server) => {
         const buffer = this.#buffer(server, limit);
-        copy.read(buffer, clipped(widened(range, reachMs), selected));
+        copy.read(buffer, clipped(around(range, reachMs), selected));
         return buffer;
       });
     // Callers shorten the range until the samples fit. That cannot help if most samples are around the range.
     let buffers = readAll(neighbourMs, range.endMs - range.startMs < neighbourMs ? Infinity : countMax);
     let timelines = buffers.map(timelineOf);
-    if (timelines.some((timeline) => sides.some((side) => lacksNeighbour(timeline, side, range, neighbourMs)))) {
+    if (
+      !buffers.every(hasNeighbours) &&
+      timelines.some((timeline) => sides.some((side) => lacksNeighbour(timeline, side, range, neighbourMs)))
+    ) {
       buffers = readAll(intervalMaxMs, Infinity);
       timelines = buffers.map(timelineOf);
     }
