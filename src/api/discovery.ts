@@ -3,7 +3,7 @@ import { type Matcher, SelectorBudget } from '../model/index.ts';
 import type { LabelRequest } from '../promql/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, optionalTimeParameter, type QueryContext } from './call.ts';
 import { ApiError, invalidParameter, shownText } from './errors.ts';
-import { ChunkWriter, labelsJson } from './chunk-writer.ts';
+import { ChunkWriter, labelsJson, labelsWriter, quoteJson } from './chunk-writer.ts';
 import type { Parameters } from './parameters.ts';
 import { truncatedWarning } from './query.ts';
 import { annotationsJson } from './result-json.ts';
@@ -11,18 +11,22 @@ import { annotationsJson } from './result-json.ts';
 export async function answerSeries(context: QueryContext, call: ApiCall): Promise<AnswerChunks> {
   const { request, limit } = seriesRequest(context, call);
   const series = await context.view.series(request, call.control(undefined));
-  return listJson(series, limit, completeness(context, call), (labels) => labelsJson(labels.pairs));
+  const writer = new ChunkWriter();
+  const writeLabels = labelsWriter(writer, (name) => `${quoteJson(name)}:`, quoteJson);
+  return listJson(writer, series, limit, completeness(context, call), ({ pairs }) => {
+    writer.text('{');
+    writeLabels(pairs);
+    writer.text('}');
+  });
 }
 
 /** The series of each server, with the names of their owners. */
 export async function answerSeriesNodes(context: QueryContext, call: ApiCall): Promise<AnswerChunks> {
   const { request, limit } = seriesRequest(context, call);
   const placed = await context.view.ofEachServer.placed(request, call.control(undefined));
-  return listJson(
-    placed,
-    limit,
-    completeness(context, call),
-    ({ labels, nodes }) => `{"labels":${labelsJson(labels.pairs)},"nodes":${JSON.stringify(nodes)}}`,
+  const writer = new ChunkWriter();
+  return listJson(writer, placed, limit, completeness(context, call), ({ labels, nodes }) =>
+    writer.text(`{"labels":${labelsJson(labels.pairs)},"nodes":${JSON.stringify(nodes)}}`),
   );
 }
 
@@ -40,7 +44,7 @@ export async function answerLabels(context: QueryContext, call: ApiCall): Promis
   const limit = call.parameters.limit();
   const request = labelRequest(context, call, limit, withoutParameterName);
   const names = await context.view.labelNames(request, call.control(undefined));
-  return listJson(names, limit, completeness(context, call), (name) => JSON.stringify(name));
+  return textsJson(names, limit, completeness(context, call));
 }
 
 export async function answerLabelValues(context: QueryContext, call: ApiCall): Promise<AnswerChunks> {
@@ -51,7 +55,7 @@ export async function answerLabelValues(context: QueryContext, call: ApiCall): P
   const limit = call.parameters.limit();
   const request = labelRequest(context, call, limit, withoutParameterName);
   const values = await context.view.labelValues(name, request, call.control(undefined));
-  return listJson(values, limit, completeness(context, call), (value) => JSON.stringify(value));
+  return textsJson(values, limit, completeness(context, call));
 }
 
 type SelectorError = (reason: unknown) => ApiError;
@@ -119,18 +123,23 @@ export function unescapeName(escaped: string): string {
   return isValid ? name : escaped;
 }
 
+function textsJson(texts: readonly string[], limit: number | undefined, warnings: readonly string[]): AnswerChunks {
+  const writer = new ChunkWriter();
+  return listJson(writer, texts, limit, warnings, (text) => writer.quoted(text, JSON.stringify));
+}
+
 function* listJson<Item>(
+  writer: ChunkWriter,
   items: readonly Item[],
   limit: number | undefined,
   warnings: readonly string[],
-  itemJson: (item: Item) => string,
+  writeItem: (item: Item) => void,
 ): AnswerChunks & Generator<Uint8Array<ArrayBuffer>> {
-  const writer = new ChunkWriter();
   writer.text('{"status":"success","data":[');
   const count = Math.min(items.length, limit ?? Infinity);
   for (let i = 0; i < count; i++) {
     if (i > 0) writer.text(',');
-    writer.text(itemJson(items[i] as Item));
+    writeItem(items[i] as Item);
     if (writer.isFull) yield writer.take();
   }
   writer.text(`]${annotationsJson(count < items.length ? [...warnings, truncatedWarning] : warnings, [])}}`);

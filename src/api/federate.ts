@@ -14,7 +14,7 @@ import {
   metricNameLabel,
   SampleBuffer,
 } from '../model/index.ts';
-import type { QueryControl, SelectedSeries } from '../promql/index.ts';
+import type { QueryControl, SelectedSeries, TimeRange } from '../promql/index.ts';
 import type * as PromqlNumbers from '../promql/numbers/index.ts';
 import {
   classicBuckets,
@@ -22,14 +22,14 @@ import {
   type FamilyHistogram,
   type FamilyMetric,
   isClassicMetricName,
+  labelNameText,
   type MetricFamilyType,
   quoteText,
-  seriesText,
 } from '../wire/index.ts';
 import { type AnswerChunks, type ApiCall, completeness, type QueryContext } from './call.ts';
 import { anySelectorsParameter } from './discovery.ts';
-import { chooseExposition, escapeName, type ExpositionFormat, type NameEscaping } from './exposition-format.ts';
-import { ChunkWriter } from './chunk-writer.ts';
+import { chooseExposition, escapeName, type ExpositionFormat } from './exposition-format.ts';
+import { ChunkWriter, labelsWriter } from './chunk-writer.ts';
 
 const lookbackMs = 5 * minuteMs;
 /** Memory of a `LatestSample` and of its places in lists. The selection has counted the labels. */
@@ -82,8 +82,8 @@ async function latestSamples(context: QueryContext, call: ApiCall, control: Quer
   for (const { series } of await context.view.select(requests, control)) {
     for (const each of series) {
       control.check();
-      if (!seen.add(each.labels)) continue;
-      const latest = latestOf(each, samples);
+      if (requests.length > 1 && !seen.add(each.labels)) continue;
+      const latest = latestOf(each, range, samples);
       control.countRead?.(samples.count + (samples.histograms?.timestampsMs.length ?? 0));
       control.addBytes(seriesBytes + (typeof latest?.value === 'object' ? histogramBytes + latest.value.length : 0));
       if (latest) found.push(latest);
@@ -105,23 +105,27 @@ function distinct(found: LatestSample[], added: Labels, check: Check): LatestSam
 
 /** Like `Labels.compare` for label sets without the pairs of `ignored`, but it copies neither. */
 function compareWithout(ignored: Labels, { pairs: a }: Labels, { pairs: b }: Labels): number {
-  const isIgnored = (pairs: readonly string[], at: number): boolean =>
-    at < pairs.length && ignored.get(pairs[at] as string) === pairs[at + 1];
   for (let inA = 0, inB = 0; inA < a.length || inB < b.length;) {
-    if (a[inA] === b[inB] && a[inA + 1] === b[inB + 1]) [inA, inB] = [inA + 2, inB + 2];
-    else if (isIgnored(a, inA)) inA += 2;
-    else if (isIgnored(b, inB)) inB += 2;
-    else return compareUtf8(a[inA] ?? '', b[inB] ?? '') || compareUtf8(a[inA + 1] ?? '', b[inB + 1] ?? '');
+    if (a[inA] === b[inB] && a[inA + 1] === b[inB + 1]) {
+      inA += 2;
+      inB += 2;
+    } else if (hasPair(ignored, a, inA)) inA += 2;
+    else if (hasPair(ignored, b, inB)) inB += 2;
+    else if (a[inA] === b[inB]) return compareUtf8(a[inA + 1] as string, b[inB + 1] as string);
+    else return compareUtf8(a[inA] ?? '', b[inB] ?? '');
   }
   return 0;
 }
 
+const hasPair = (labels: Labels, pairs: readonly string[], at: number): boolean =>
+  at < pairs.length && labels.get(pairs[at] as string) === pairs[at + 1];
+
 /** Undefined if there is no sample, if the series has ended, or if it has no name. */
-function latestOf(series: SelectedSeries, samples: SampleBuffer): LatestSample | undefined {
+function latestOf(series: SelectedSeries, range: TimeRange, samples: SampleBuffer): LatestSample | undefined {
   const { labels } = series;
   const name = labels.metricName;
   if (name === '') return undefined;
-  series.read(samples);
+  series.read(samples, range, 'last');
   const last = samples.count - 1;
   const floatMs = samples.timestampsMs[last] ?? Number.NEGATIVE_INFINITY;
   const histogramMs = samples.histograms?.timestampsMs.at(-1) ?? Number.NEGATIVE_INFINITY;
@@ -144,13 +148,19 @@ function familiesOf(
   check: Check,
 ): Iterable<Family> {
   const compare = (a: LatestSample, b: LatestSample): number =>
-    compareUtf8(a.name, b.name) || compareUtf8(a.type, b.type);
+    a.name === b.name && a.type === b.type ? 0 : compareUtf8(a.name, b.name) || compareUtf8(a.type, b.type);
   const shown = found.filter(({ hasText }) => hasText || kind === 'protobuf');
   sortChecked(shown, compare, check);
+  const [known, texts]: [string[], string[]] = [[], []];
+  // Neighbours mostly have the same label names at the same places.
+  const escapedAt = (name: string, at: number): string => {
+    if (known[at] !== name) [known[at], texts[at]] = [name, escapeName(name, escaping)];
+    return texts[at] as string;
+  };
   return runsOf(shown, compare).map((run) => ({
     name: escapeName(run[0].name, escaping),
     type: run[0].type,
-    metrics: () => run.values().map((each) => metricOf(each, added, escaping)),
+    metrics: () => run.values().map((each) => metricOf(each, added, escapedAt)),
   }));
 }
 
@@ -167,11 +177,21 @@ function* runsOf<Item>(sorted: readonly Item[], compare: (a: Item, b: Item) => n
   if (run) yield run;
 }
 
-function metricOf({ labels, timeMs, value }: LatestSample, added: Labels, escaping: NameEscaping): FamilyMetric {
-  const whole = added.entries().reduce((all, [name, text]) => (all.has(name) ? all : all.with(name, text)), labels);
+function metricOf(
+  { labels, timeMs, value }: LatestSample,
+  added: Labels,
+  escapedAt: (name: string, at: number) => string,
+): FamilyMetric {
+  let whole = labels;
+  for (let i = 0; i < added.pairs.length; i += 2) {
+    const name = added.pairs[i] as string;
+    if (!whole.has(name)) whole = whole.with(name, added.pairs[i + 1] as string);
+  }
+  const { pairs } = whole;
   const texts: string[] = [];
-  for (const [name, text] of whole.entries())
-    if (name !== metricNameLabel) texts.push(escapeName(name, escaping), text);
+  for (let i = 0; i < pairs.length; i += 2)
+    if (pairs[i] !== metricNameLabel)
+      texts.push(escapedAt(pairs[i] as string, texts.length / 2), pairs[i + 1] as string);
   if (!whole.has('instance')) texts.push('instance', '');
   return { labels: texts, timeMs, value: typeof value === 'number' ? value : decodeHistogram(value) };
 }
@@ -193,13 +213,17 @@ function* textChunks(
 ): Generator<Uint8Array<ArrayBuffer>> {
   const writer = new ChunkWriter();
   const numberText = (value: number): string => (value === 0 ? '0' : numbers.formatGeneral(value));
+  const writeLabels = labelsWriter(writer, labelNameText, quoteText);
   for (const { name, type, metrics } of families) {
-    writer.text(
-      `# TYPE ${isClassicMetricName(name) ? name : quoteText(name)} ${type === 'untyped' ? 'untyped' : 'histogram'}\n`,
-    );
+    const isClassic = isClassicMetricName(name);
+    writer.text(`# TYPE ${isClassic ? name : quoteText(name)} ${type === 'untyped' ? 'untyped' : 'histogram'}\n`);
     for (const { labels, timeMs, value } of metrics()) {
-      const line = (suffix: string, shown: readonly string[], each: number): void =>
-        writer.text(`${seriesText(name + suffix, shown)} ${numberText(each)} ${timeMs}\n`);
+      // Every series has at least the label `instance`.
+      const line = (suffix: string, shown: readonly string[], each: number): void => {
+        writer.text(isClassic ? `${name}${suffix}{` : `{${quoteText(name + suffix)},`);
+        writeLabels(shown);
+        writer.text(`} ${numberText(each)} ${timeMs}\n`);
+      };
       if (typeof value === 'number') line('', labels, value);
       else writeHistogram(value, labels, numberText, line);
       if (writer.isFull) yield writer.take();

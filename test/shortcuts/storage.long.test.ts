@@ -1,9 +1,9 @@
-// Cached lists, their facts, late labels and united reads change no answer. Over the real storage, each query and rule is compared with an
-// evaluation that has none of them.
+// Cached lists, their facts, late labels and united reads change no answer. Over the real storage, each query, rule and list is compared
+// with an evaluation that has none of them.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gib, mib, minuteMs, SeededRandom } from '../../src/base/index.ts';
-import type { ListFacts, Tenants } from '../../src/model/index.ts';
+import { type ListFacts, nameMatcher, type Tenants } from '../../src/model/index.ts';
 import { createInlineChannel } from '../../src/ports/index.ts';
 import { LimitedQueryControl, PromqlEngine, ReplicaLabels, seriesView } from '../../src/promql/index.ts';
 import { planMemory } from '../../src/server/memory-plan.ts';
@@ -85,6 +85,14 @@ async function panelOf({ storage, clock }: World, text: string, tenants: Tenants
   return clock.runUntil(asked.catch(String)).finally(() => session.close());
 }
 
+async function seriesOf({ storage, clock }: World, tenants: Tenants, limit: number | undefined): Promise<string[]> {
+  const session = storage.reader.openQuerySession();
+  const selectors = [[nameMatcher('orders_total')], [nameMatcher('latency')]];
+  const request = { selectors, startMs: clock.nowMs() - 10 * minuteMs, endMs: clock.nowMs(), limit };
+  const asked = viewOf(session, { tenants }).series(request, new LimitedQueryControl());
+  return (await clock.runUntil(asked).finally(() => session.close())).map(String);
+}
+
 async function compare(seed: number, cache: ForgetfulCache): Promise<void> {
   const random = new SeededRandom(seed);
   const world = await openStore();
@@ -97,7 +105,13 @@ async function compare(seed: number, cache: ForgetfulCache): Promise<void> {
       const panel = pick(random, expressions);
       const answers = async (lists: SeriesListCache) => {
         Object.assign(world.storage.reader, { lists });
-        return [(await rules(expressions, tenants, lists === cache)).results, await panelOf(world, panel, tenants)];
+        const listed = [];
+        for (const limit of [undefined, 3, undefined, 3]) listed.push(await seriesOf(world, tenants, limit));
+        return [
+          (await rules(expressions, tenants, lists === cache)).results,
+          await panelOf(world, panel, tenants),
+          listed,
+        ];
       };
       assert.deepEqual(
         await answers(cache),

@@ -1,83 +1,61 @@
-// Collects the results of a label lookup from parts and head, in order and without duplicates. With a limit, it keeps only the first ones.
+// Collects names or values of labels from parts and head, in order and without duplicates. With a limit, it keeps only the first ones.
 // The memory that it keeps counts against the query's limit.
 import { sortChecked, throttled, TimbalaError } from '../../base/index.ts';
-import { compareUtf8, Labels, LabelsSet } from '../../model/index.ts';
-import { labelsBytesUsual, listedBytes, longTextBytes } from '../label-memory.ts';
+import { compareUtf8 } from '../../model/index.ts';
+import { listedBytes } from '../label-memory.ts';
 import type { ReadControl } from './view.ts';
 
-interface Kind<Item> {
-  newSet(): { has(item: Item): boolean; add(item: Item): unknown };
-  bytesOf(item: Item): number;
-  compare(a: Item, b: Item): number;
+/** A Set holds few more, whatever memory the query has. */
+const entriesCountMax = 16_000_000;
+
+const uncheckedCountMax = 100_000;
+const surrogate = /[\ud800-\udfff]/;
+
+/** Throws QUERY_TOO_MUCH_MEMORY if no list can be so long. */
+export function checkEntriesCount(count: number): void {
+  if (count <= entriesCountMax) return;
+  throw new TimbalaError(
+    'QUERY_TOO_MUCH_MEMORY',
+    `a list can have ${entriesCountMax} entries; narrow its selectors, or set a limit`,
+  );
 }
 
-/** Names or values of labels. */
-export const texts: Kind<string> = { newSet: () => new Set(), bytesOf: listedBytes, compare: compareUtf8 };
-
-/** Memory of a label set and its places in the lists here, and of a label besides the characters of its value. */
-const [labelSetBytes, labelBytes] = [200, 40];
-
-export const labelSets: Kind<Labels> = {
-  newSet: () => new LabelsSet(),
-  bytesOf(labels) {
-    const { pairs } = labels;
-    let bytesMax = labelSetBytes;
-    for (let at = 1; at < pairs.length; at += 2) bytesMax += labelBytes + (pairs[at] as string).length;
-    // `bytesMax` holds if a series shares no value with another. That is rare, and the margin of the worker's heap covers it.
-    return Math.max(labelsBytesUsual + longTextBytes(labels), Math.ceil(bytesMax / 2));
-  },
-  compare: (a, b) => Labels.compare(a, b),
-};
-
-/** A Set holds few more, whatever memory the query has. */
-const itemsCountMax = 16_000_000;
-
-export class Found<Item> {
-  readonly #kind: Kind<Item>;
+export class FoundTexts {
   readonly #limit: number;
   readonly #control: ReadControl;
   readonly #tick = throttled(() => this.#control.check());
-  readonly #kept: Item[] = [];
-  #known: ReturnType<Kind<Item>['newSet']>;
-  /** The items up to this one fill the limit. */
-  #last: Item | undefined;
+  readonly #kept: string[] = [];
+  #known = new Set<string>();
+  /** The texts up to this one fill the limit. */
+  #last: string | undefined;
 
-  constructor(kind: Kind<Item>, limit: number | undefined, control: ReadControl) {
-    this.#kind = kind;
+  constructor(limit: number | undefined, control: ReadControl) {
     this.#limit = limit ?? Infinity;
     this.#control = control;
-    this.#known = kind.newSet();
   }
 
-  /** Returns false if the limit leaves no room for the item, and so for any later one. Throws if the query must stop, or lacks memory. */
-  add(item: Item): boolean {
+  /** Throws if the query must stop, or lacks memory. */
+  add(text: string): void {
     this.#tick();
-    if (this.#last !== undefined && this.#kind.compare(item, this.#last) > 0) return false;
-    if (this.#known.has(item)) return true;
-    if (this.#kept.length === itemsCountMax)
-      throw new TimbalaError(
-        'QUERY_TOO_MUCH_MEMORY',
-        `a list can have ${itemsCountMax} entries; narrow its selectors, or set a limit`,
-      );
-    this.#control.addBytes(this.#kind.bytesOf(item));
-    this.#known.add(item);
-    if (this.#kept.push(item) > 2 * this.#limit) this.#keepFirst();
-    return true;
+    if (this.#last !== undefined && compareUtf8(text, this.#last) > 0) return;
+    if (this.#known.has(text)) return;
+    checkEntriesCount(this.#kept.length + 1);
+    this.#control.addBytes(listedBytes(text));
+    this.#known.add(text);
+    if (this.#kept.push(text) > 2 * this.#limit) this.#keepFirst();
   }
 
   #keepFirst(): void {
-    for (const item of this.sorted().splice(this.#limit)) this.#control.addBytes(-this.#kind.bytesOf(item));
+    for (const text of this.sorted().splice(this.#limit)) this.#control.addBytes(-listedBytes(text));
     this.#last = this.#kept.at(-1);
-    this.#known = this.#kind.newSet();
-    for (const item of this.#kept) this.#known.add(item);
+    this.#known = new Set(this.#kept);
   }
 
   /** The list itself, and not a copy. */
-  sorted(): Item[] {
-    return sortChecked(
-      this.#kept,
-      (a, b) => this.#kind.compare(a, b),
-      () => this.#control.check(),
-    );
+  sorted(): string[] {
+    // Without surrogates, UTF-16 has the order of UTF-8. V8's own comparison is faster, but cannot be cancelled.
+    if (this.#kept.length <= uncheckedCountMax && !this.#kept.some((text) => surrogate.test(text)))
+      return this.#kept.sort();
+    return sortChecked(this.#kept, compareUtf8, () => this.#control.check());
   }
 }

@@ -3,13 +3,11 @@ import type { Labels, Matcher } from '../../model/index.ts';
 import type { HeadExtent } from '../../wasm/index.ts';
 import type { TimeInterval } from '../part/index.ts';
 import type { GenerationView } from '../protocol.ts';
-import { Found, labelSets, texts } from './found-labels.ts';
-import { type HeadView, lookUpInHead, lookUpInPart, type MemberLookup } from './member-lookup.ts';
+import { FoundTexts } from './found-labels.ts';
+import { listSeries } from './listed-series.ts';
+import { type HeadView, lookUpInHead } from './member-lookup.ts';
 import { ShownLabels } from './shown-labels.ts';
 import type { Search } from './view.ts';
-
-/** After this many lookups, other queries of the thread may run. */
-const seriesPerBreath = 1024;
 
 export interface ReadLabelRequest {
   readonly selectors: readonly (readonly Matcher[])[];
@@ -41,40 +39,11 @@ export class LabelLookup {
     this.#selectors = request.selectors.length > 0 ? request.selectors : [[]];
   }
 
-  async series(): Promise<Labels[]> {
-    const { store, view, horizon, parts, generations, control, check } = this.#search;
+  series(): Promise<Labels[]> {
     const request = this.#request;
-    const found = new Found(labelSets, request.limit, control);
-    const deletions = store.deletions(view.catalog, horizon);
-    const filter = store.filters.of(request.partitions);
-    for (const matchers of this.#selectors) {
-      for (const entry of parts) {
-        const part = store.part(entry);
-        const all = part.select(matchers, request, check);
-        const positions = filter ? await filter.ofPart(store, entry, all, check) : all;
-        // Only parts have their series in label order, so only there can the limit end the search early.
-        await this.#addSeries(found, positions, lookUpInPart(part, deletions.ofPart(entry)), request.limit);
-      }
-      for (const generation of generations) {
-        const head = store.head(generation.headId);
-        const all = head.index.select(matchers, headExtent([generation], request), check);
-        const refs = filter?.ofHead(head.reader, all) ?? all;
-        await this.#addSeries(found, refs, lookUpInHead(head, generation.slot, deletions.ofHead));
-      }
-    }
-    return found.sorted();
-  }
-
-  /** `limit` is given only if the members are in label order. */
-  async #addSeries(found: Found<Labels>, members: Uint32Array, lookUp: MemberLookup, limit?: number): Promise<void> {
-    const { store, check } = this.#search;
-    for (let place = 0, count = 0; place < members.length && count < (limit ?? Infinity); place++) {
-      if (place % seriesPerBreath === 0) await store.breathe().then(check);
-      const member = members[place] as number;
-      if (lookUp.isDeleted(member, this.#request)) continue;
-      count++;
-      if (!found.add(lookUp.labels(member)) && limit !== undefined) return;
-    }
+    return listSeries(this.#search, { ...request, selectors: this.#selectors }, (generation) =>
+      headExtent([generation], request),
+    );
   }
 
   names(): string[] {
@@ -96,7 +65,7 @@ export class LabelLookup {
   #gather(from: LabelTexts): string[] {
     const { store, view, horizon, parts, generations, control, check } = this.#search;
     const request = this.#request;
-    const found = new Found(texts, request.limit, control);
+    const found = new FoundTexts(request.limit, control);
     const deletions = store.deletions(view.catalog, horizon);
     for (const entry of parts) {
       check();

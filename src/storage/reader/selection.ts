@@ -137,7 +137,7 @@ function seriesOf(
 
 const countOf = ({ firstPlace }: SeriesPlaces): number => firstPlace.length - 1;
 
-const sourceNumbersOf = ({ parts, generations }: Overlap) => ({
+export const sourceNumbersOf = ({ parts, generations }: Overlap) => ({
   partIds: parts.map(({ id }) => id),
   oldestGeneration: Math.min(...generations.map(({ generation }) => generation)),
 });
