@@ -52,7 +52,7 @@ const targets = [
   target('Q8', /^Q8 large, head: pattern of 350/, ['≤', 0.4, before]),
   target('Q8', /^Q8 large, head: pattern of 333/, ['≤', 0.5, before]),
   target('Q8', /^Q8 large, head: pattern that is new/, ['≤', 0.7, before]),
-  target('Q8', /^Q8 large, head: export/, ['≤', 0.5, before]),
+  target('Q8', /^Q8 large, head: export as jsonl/, ['≤', 0.5, before]),
   target('Q8', /^Q8 large: OTLP sums/, ['≤', 0.7, before]),
   target('Q8', /^Q8 large: OTLP explicit/, ['≤', 0.8, before]),
   target('Q8', /^Q8 large: OTLP exponential/, ['≤', 0.9, before]),

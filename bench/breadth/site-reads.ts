@@ -26,7 +26,10 @@ const waysOut: readonly Read[] = [
   status('TSDB status', 'status/tsdb'),
   remoteRead('remote read of samples', memory, 'samples'),
   remoteRead('remote read of chunks', memory, 'chunks'),
-  ...['jsonl', 'openmetrics', 'csv'].map((format) => exported(format, gauges)),
+  exported('jsonl', gauges),
+  // These repeat the labels for each sample.
+  exported('openmetrics', memory),
+  exported('csv', memory),
 ];
 
 const patterns: readonly Read[] = [

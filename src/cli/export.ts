@@ -9,7 +9,7 @@ import { count, Progress, type ProgressPorts } from './progress.ts';
 
 export interface ExportPorts extends ProgressPorts {
   /** Writes a text to the file in the command, or to standard output. The file gets its name when it is complete. */
-  readonly writeText: (text: AsyncIterable<string>, output: string | undefined) => Promise<void>;
+  readonly writeText: (text: AsyncIterable<Uint8Array>, output: string | undefined) => Promise<void>;
   /** Opens the directory in the command. */
   readonly openDirectory: (output: string) => Disk;
 }
@@ -22,7 +22,9 @@ export async function runExportCommand(command: ExportCommand, ports: ExportPort
   const { clock } = ports;
   const asking = { clock, isPartial: command.isPartial, warn: (warning: string) => void warnings.add(warning) };
   const node = exportNodeAt(await tenantNode(command), asking);
-  const source = await NodeSource.open(node, command.selectors, command.range, (state) => progress.show(state));
+  const source = await NodeSource.open(node, command.selectors, command.range, clock.nowMs(), (state) =>
+    progress.show(state),
+  );
   if (!source)
     throw new TimbalaError('EXPORT_NOTHING', `no series of ${command.selectors.join(' or ')} has samples in this time`);
   source.onLeftOut = (what) => {

@@ -91,7 +91,7 @@ export async function runForwardCommand(command: ForwardCommand, ports: Progress
   const labels = Labels.of([...labelsOfFile.without(...omittedLabels).entries(), ...Object.entries(externalLabels)]);
   const progress = new Progress(ports);
   const reader = exportNodeAt(node, { clock, warn: (warning) => tell(`${warning}\n`) });
-  const source = await NodeSource.open(reader, selectors, range, (state) => progress.show(state));
+  const source = await NodeSource.open(reader, selectors, range, ports.clock.nowMs(), (state) => progress.show(state));
   if (!source)
     throw new TimbalaError('EXPORT_NOTHING', `no series of ${selectors.join(' or ')} has samples in this time`);
   const sender = new HistorySender(entry, labels, {

@@ -1,15 +1,17 @@
 // Writes CSV with one sample per row: time, value, metric, and a column for each label. Spreadsheets must not evaluate
 // any cell, and the import must restore the original text; see wire/csv-cells.ts.
+import { dayMs, hourMs, minuteMs, secondMs } from '../base/index.ts';
 import { type SampleBuffer, staleMarkerHigh, staleMarkerLow } from '../model/index.ts';
-import { CsvLayout, numberCell } from '../wire/index.ts';
+import { CsvLayout } from '../wire/index.ts';
 import type { ExportSource, TextExportFormat } from './format.ts';
-import { chunkCharacters } from './text.ts';
+import { TextWriter } from './text.ts';
 
 export const csvFormat: TextExportFormat = { endings: ['csv'], text };
 
-async function* text(source: ExportSource): AsyncGenerator<string> {
+async function* text(source: ExportSource): AsyncGenerator<Uint8Array> {
+  const writer = new TextWriter();
   const layout = new CsvLayout(await source.labelNames());
-  yield layout.headerLine;
+  writer.bytes(Buffer.from(layout.headerLine));
   const time = new IsoTimes();
   for await (const { labels, samples } of source.pieces()) {
     const end = layout.rowEnd(labels.entries());
@@ -18,19 +20,20 @@ async function* text(source: ExportSource): AsyncGenerator<string> {
       source.leaveOut(samples.count, 'newly labelled sample');
       continue;
     }
-    let chunk = '';
+    const endBytes = Buffer.from(end);
     for (let i = 0; i < samples.count; i++) {
       if (isStale(samples, i)) {
         source.leaveOut(1, 'stale marker');
         continue;
       }
-      chunk += `${time.text(samples.timestampsMs[i] as number)},${numberCell(samples.values[i] as number)}${end}`;
-      if (chunk.length < chunkCharacters) continue;
-      yield chunk;
-      chunk = '';
+      time.write(writer, samples.timestampsMs[i] as number);
+      writer.ascii(',');
+      writer.number(samples.values[i] as number);
+      writer.bytes(endBytes);
+      if (writer.isFull) yield writer.take();
     }
-    yield chunk;
   }
+  yield writer.take();
 }
 
 /** A stale marker is no measurement, and a word in this column would make programs read all of it as text. */
@@ -39,17 +42,24 @@ const isStale = ({ valueHalves }: SampleBuffer, at: number): boolean =>
 
 /** Formats times as ISO 8601 in UTC. Most of the text is the same as for the previous time. */
 class IsoTimes {
-  #minute = Number.NaN;
+  #day = Number.NaN;
   #start = '';
 
-  text(timeMs: number): string {
-    const minute = Math.floor(timeMs / 60_000);
-    if (minute !== this.#minute) {
-      this.#minute = minute;
-      this.#start = new Date(minute * 60_000).toISOString().slice(0, -7);
+  write(writer: TextWriter, timeMs: number): void {
+    const day = Math.floor(timeMs / dayMs);
+    if (day !== this.#day) {
+      this.#day = day;
+      this.#start = new Date(day * dayMs).toISOString().slice(0, -'00:00:00.000Z'.length);
     }
-    const restMs = timeMs - minute * 60_000;
-    const seconds = Math.floor(restMs / 1000);
-    return `${this.#start}${seconds < 10 ? '0' : ''}${seconds}.${String(restMs - seconds * 1000).padStart(3, '0')}Z`;
+    const restMs = (timeMs - day * dayMs) | 0;
+    writer.ascii(this.#start);
+    writer.digits(restMs / hourMs, 2);
+    writer.ascii(':');
+    writer.digits((restMs % hourMs) / minuteMs, 2);
+    writer.ascii(':');
+    writer.digits((restMs % minuteMs) / secondMs, 2);
+    writer.ascii('.');
+    writer.digits(restMs, 3);
+    writer.ascii('Z');
   }
 }

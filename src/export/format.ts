@@ -38,7 +38,8 @@ export interface ExportSource {
 export interface TextExportFormat {
   /** Endings of file names that select this format. */
   readonly endings: readonly string[];
-  text(source: ExportSource): AsyncIterable<string>;
+  /** UTF-8. A chunk ends with a line. */
+  text(source: ExportSource): AsyncIterable<Uint8Array>;
 }
 
 /** The samples that the user wants to export, as Prometheus's chunks. */

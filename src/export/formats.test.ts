@@ -44,7 +44,7 @@ function sourceOf(series: readonly TestSeries[]): ExportSource & { readonly left
 
 async function textOf(format: TextExportFormat, source: ExportSource): Promise<string> {
   let all = '';
-  for await (const part of format.text(source)) all += part;
+  for await (const part of format.text(source)) all += Buffer.from(part).toString();
   return all;
 }
 

@@ -52,6 +52,9 @@ export async function* streamSeries(
   }
 }
 
+/** Faster than `Labels.key` for labels that are seen once. */
+const keyOf = ({ pairs }: Labels): string => JSON.stringify(pairs);
+
 /** The received part of an answer. */
 class Received {
   readonly #keys = new Set<string>();
@@ -63,14 +66,14 @@ class Received {
   error: unknown;
 
   has(labels: Labels): boolean {
-    return this.#keys.has(labels.key());
+    return this.#keys.has(keyOf(labels));
   }
 
   /** Returns false if another query has returned the series already. A long series has several parts. */
   begin(labels: Labels, query: number): boolean {
     const isNext = query === this.#lastQuery && this.last?.equals(labels);
-    if (!isNext && this.has(labels)) return false;
-    this.#keys.add(labels.key());
+    const countBefore = this.#keys.size;
+    if (!isNext && this.#keys.add(keyOf(labels)).size === countBefore) return false;
     this.#lastQuery = query;
     this.last = labels;
     return true;

@@ -1,6 +1,6 @@
 // Reads the samples for an export from a running node. It finds metrics and times with the HTTP API, and reads samples
 // with remote read, which keeps all bits of a value. It reads the series of each server of a pair, as they are stored.
-import { hourMs, TimbalaError } from '../base/index.ts';
+import { dayMs, hourMs, TimbalaError } from '../base/index.ts';
 import { Labels, metricNameLabel } from '../model/index.ts';
 import type { ReadMatcher, StreamedSeries } from '../wire/index.ts';
 import {
@@ -16,8 +16,13 @@ import { type ExportNode, MetricReader, ofEachServer, type Selector, streamSerie
 /** More than the range of times that a store can have. */
 const allTimes: ExportRange = { startMs: -(2 ** 43), endMs: 2 ** 43 };
 
+/** How exactly the times of the first and the last sample are searched. */
+const precisionMs = 2 * hourMs;
+
 /** Up to this number of metrics, their series are counted for a better progress display. */
 const metricsCountedMax = 100;
+/** In a shorter range, to list the series would take about as long as to export them. */
+const countedMsMin = dayMs;
 
 export interface ExportProgress {
   /** The finished share, from 0 to 1. */
@@ -57,11 +62,12 @@ export class NodeSource implements ExportSource, ChunkSource {
     node: ExportNode,
     selectors: readonly string[],
     range: Partial<ExportRange>,
+    nowMs: number,
     onProgress?: (progress: ExportProgress) => void,
   ): Promise<NodeSource | undefined> {
     const parsed = await Promise.all(selectors.map((selector) => parseSelector(node, selector)));
     const whole = new NodeSource(node, parsed, { ...allTimes, ...range }, onProgress);
-    const narrow = await whole.#narrowed();
+    const narrow = await whole.#narrowed(nowMs);
     return narrow && new NodeSource(node, parsed, narrow, onProgress);
   }
 
@@ -80,15 +86,15 @@ export class NodeSource implements ExportSource, ChunkSource {
       this.samplesCount += count;
       this.leaveOut(count, what);
     });
+    // If there are many metrics, each is a step small enough for the progress display.
+    const isCounted = names.length < metricsCountedMax && range.endMs - range.startMs >= countedMsMin;
     for (const [done, name] of names.entries()) {
       const isNamed: ReadMatcher = { name: metricNameLabel, operator: '=', value: name };
       const selectors = this.#selectors.map((selector) => [...selector, isNamed]);
-      const list = async (): Promise<readonly Labels[]> => {
-        const series = await this.#list('series', selectors, range);
-        return series.map((labels) => Labels.of(labels as Readonly<Record<string, string>>));
-      };
-      // If there are many metrics, each is a step small enough for the progress display.
-      const seriesCount = names.length < metricsCountedMax ? Math.max(1, (await list()).length) : 1;
+      const found = () => this.#list('series', selectors, range);
+      const list = async (): Promise<readonly Labels[]> =>
+        (await found()).map((labels) => Labels.of(labels as Readonly<Record<string, string>>));
+      const seriesCount = isCounted ? Math.max(1, (await found()).length) : Infinity;
       let seriesDone = 0;
       let last: Labels | undefined;
       for await (const piece of reader.read(selectors, range, list)) {
@@ -117,17 +123,17 @@ export class NodeSource implements ExportSource, ChunkSource {
     this.#onProgress?.({ share, samplesCount: this.samplesCount });
   }
 
-  async firstTime({ startMs, endMs }: ExportRange): Promise<number | undefined> {
+  async firstTime({ startMs, endMs }: ExportRange, guessMs = startMs): Promise<number | undefined> {
     if (endMs < startMs || !(await this.#hasSamples({ startMs, endMs }))) return undefined;
-    return await bisect(startMs, endMs, (timeMs) => this.#hasSamples({ startMs, endMs: timeMs }));
+    return await search(startMs, endMs, guessMs, (timeMs) => this.#hasSamples({ startMs, endMs: timeMs }));
   }
 
   /** The part of the range that has samples, to about two hours. Undefined if there are none. */
-  async #narrowed(): Promise<ExportRange | undefined> {
+  async #narrowed(nowMs: number): Promise<ExportRange | undefined> {
     const { startMs, endMs } = this.range;
-    const first = await this.firstTime(this.range);
+    const first = await this.firstTime(this.range, nowMs);
     if (first === undefined) return undefined;
-    const last = await bisect(-endMs, -startMs, (timeMs) => this.#hasSamples({ startMs: -timeMs, endMs }));
+    const last = await search(-endMs, -startMs, -nowMs, (timeMs) => this.#hasSamples({ startMs: -timeMs, endMs }));
     return { startMs: first, endMs: -last };
   }
 
@@ -162,13 +168,24 @@ function isFirstToFind(finders: Map<string, number>, series: StreamedSeries): bo
 const matcherText = ({ name, operator, value }: ReadMatcher): string =>
   `${JSON.stringify(name)}${operator}${JSON.stringify(value)}`;
 
-/** A time shortly before the first one for which `holds` is true. It must be true for `to`. */
-async function bisect(from: number, to: number, holds: (timeMs: number) => Promise<boolean>): Promise<number> {
+/**
+ * A time shortly before the first one for which `holds` is true. It must be true for `to`. The search goes outwards from a guess in growing
+ * strides, and then bisects, so that a near time takes few requests.
+ */
+async function search(
+  from: number,
+  to: number,
+  guessMs: number,
+  holds: (timeMs: number) => Promise<boolean>,
+): Promise<number> {
   let [before, after] = [from, to];
-  while (after - before > 2 * hourMs) {
-    const middle = Math.floor((before + after) / 2);
-    if (await holds(middle)) after = middle;
-    else before = middle;
+  let triedMs = Math.min(Math.max(guessMs, from + precisionMs), to - precisionMs);
+  for (let strideMs = precisionMs; after - before > precisionMs; strideMs *= 4) {
+    const isEarlier = await holds(triedMs);
+    if (isEarlier) after = triedMs;
+    else before = triedMs;
+    const middleMs = Math.floor((before + after) / 2);
+    triedMs = isEarlier ? Math.max(middleMs, after - strideMs) : Math.min(middleMs, before + strideMs);
   }
   return before;
 }

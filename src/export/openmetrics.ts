@@ -3,35 +3,38 @@
 import { metricNameLabel } from '../model/index.ts';
 import { seriesText } from '../wire/index.ts';
 import type { ExportSource, TextExportFormat } from './format.ts';
-import { chunkCharacters, valueText } from './text.ts';
+import { TextWriter } from './text.ts';
 
 export const openMetricsFormat: TextExportFormat = { endings: ['om', 'prom', 'txt'], text };
 
-async function* text(source: ExportSource): AsyncGenerator<string> {
+async function* text(source: ExportSource): AsyncGenerator<Uint8Array> {
+  const writer = new TextWriter();
   let staleCount = 0;
   for await (const { labels, samples } of source.pieces()) {
-    const series = seriesText(labels.metricName, labels.without(metricNameLabel).pairs);
-    let chunk = '';
+    const series = Buffer.from(`${seriesText(labels.metricName, labels.without(metricNameLabel).pairs)} `);
     for (let i = 0; i < samples.count; i++) {
       if (samples.isStale(i)) {
         staleCount++;
         continue;
       }
-      const value = samples.values[i] as number;
-      chunk += `${series} ${Number.isNaN(value) ? 'NaN' : valueText(value)} ${secondsText(samples.timestampsMs[i] as number)}\n`;
-      if (chunk.length < chunkCharacters) continue;
-      yield chunk;
-      chunk = '';
+      writer.bytes(series);
+      writeSample(writer, samples.values[i] as number, samples.timestampsMs[i] as number);
+      if (writer.isFull) yield writer.take();
     }
-    yield chunk;
   }
   if (staleCount > 0) source.leaveOut(staleCount, 'stale marker');
-  yield '# EOF\n';
+  writer.ascii('# EOF\n');
+  yield writer.take();
 }
 
-/** Always has decimals, because readers may take whole numbers for the milliseconds of Prometheus's older format. */
-function secondsText(timeMs: number): string {
-  const magnitudeMs = Math.abs(timeMs);
-  const milliseconds = String(magnitudeMs % 1000).padStart(3, '0');
-  return `${timeMs < 0 ? '-' : ''}${Math.floor(magnitudeMs / 1000)}.${milliseconds}`;
+/** The time always has decimals, because readers may take whole numbers for the milliseconds of Prometheus's older format. */
+function writeSample(writer: TextWriter, value: number, timeMs: number): void {
+  if (Math.abs(value) === Infinity) writer.ascii(value > 0 ? '+Inf' : '-Inf');
+  else writer.number(value);
+  writer.ascii(timeMs < 0 ? ' -' : ' ');
+  const seconds = Math.floor(Math.abs(timeMs) / 1000);
+  writer.number(seconds);
+  writer.ascii('.');
+  writer.digits(Math.abs(timeMs) - 1000 * seconds, 3);
+  writer.ascii('\n');
 }

@@ -11,7 +11,7 @@ import { errorMessage, TimbalaError } from '../base/index.ts';
  * FILE_NOT_WRITTEN, and the errors of `text`.
  */
 export async function writeTextFile(
-  text: AsyncIterable<string> | Iterable<Uint8Array>,
+  text: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   path: string | undefined,
 ): Promise<void> {
   const source = Readable.from(text);

@@ -4,7 +4,7 @@ import { ByteReader, ByteWriter, mib, TimbalaError } from '../base/index.ts';
 import { crc32c } from './crc32c.ts';
 import type { PrometheusChunk } from './prometheus-chunks/index.ts';
 import { FieldReader } from './field-reader.ts';
-import { tagOf, writeBytes, writeInteger } from './field-writer.ts';
+import { tagOf, writeBytes, writeInteger, writeMessage } from './field-writer.ts';
 
 const fields = {
   series: 1,
@@ -19,12 +19,15 @@ const fields = {
 const frameBytesMax = 50_000_000;
 const lengthBytesMax = 10;
 const checksumBytes = 4;
+const noBytes = new Uint8Array();
 
 /** Builds frames one after the other. */
 export class ChunkFrameWriter {
   /** Labels and chunks of the current frame. */
   readonly #series = new ByteWriter(64 * 1024);
   readonly #chunk = new ByteWriter(4096);
+  /** What a frame's message has before and after its series. */
+  readonly #message = new ByteWriter(32);
   readonly #frames = new ByteWriter(64 * 1024);
   #queryIndex = 0;
 
@@ -52,25 +55,25 @@ export class ChunkFrameWriter {
     writeInteger(chunk, fields.maxTime, maxTimeMs);
     writeInteger(chunk, fields.encoding, encoding);
     writeBytes(chunk, fields.data, data);
-    writeBytes(this.#series, fields.chunk, chunk.view());
+    writeMessage(this.#series, fields.chunk, chunk);
   }
 
   finish(): void {
-    const head = new ByteWriter(16);
-    head.uvarint(tagOf(fields.series, 'bytes'));
-    head.uvarint(this.#series.length);
-    const tail = new ByteWriter(16);
-    if (this.#queryIndex > 0) {
-      writeInteger(tail, fields.queryIndex, this.#queryIndex);
-    }
-    const frames = this.#frames;
-    frames.uvarint(head.length + this.#series.length + tail.length);
+    const [message, frames] = [this.#message, this.#frames];
+    message.clear();
+    message.uvarint(tagOf(fields.series, 'bytes'));
+    message.uvarint(this.#series.length);
+    const headBytes = message.length;
+    if (this.#queryIndex > 0) writeInteger(message, fields.queryIndex, this.#queryIndex);
+    frames.uvarint(message.length + this.#series.length);
     const checksumAt = frames.length;
     frames.u32(0);
-    for (const part of [head, this.#series, tail]) frames.bytes(part.view());
-    const { buffer, length } = frames.view();
-    const checksum = crc32c(new Uint8Array(buffer, checksumAt + checksumBytes, length - checksumAt - checksumBytes));
-    new DataView(buffer).setUint32(checksumAt, checksum);
+    frames.append(message, 0, headBytes);
+    frames.append(this.#series);
+    frames.append(message, headBytes);
+    const written = frames.view();
+    const checksum = crc32c(written.subarray(checksumAt + checksumBytes));
+    for (let at = 0; at < checksumBytes; at++) written[checksumAt + at] = checksum >>> (24 - 8 * at);
     this.#series.clear();
   }
 
@@ -152,7 +155,7 @@ function decodeFrame(message: Uint8Array): StreamedSeries {
 const plain = ({ buffer, byteOffset, length }: Uint8Array): Uint8Array => new Uint8Array(buffer, byteOffset, length);
 
 function decodeLabel(reader: FieldReader): [Uint8Array, Uint8Array] {
-  const label: [Uint8Array, Uint8Array] = [new Uint8Array(), new Uint8Array()];
+  const label: [Uint8Array, Uint8Array] = [noBytes, noBytes];
   while (reader.next()) {
     if (reader.field === 1 || reader.field === 2) label[reader.field - 1] = plain(reader.bytes());
     else reader.skip();
@@ -162,7 +165,7 @@ function decodeLabel(reader: FieldReader): [Uint8Array, Uint8Array] {
 
 function decodeChunk(reader: FieldReader): PrometheusChunk {
   const numbers = [0, 0, 0];
-  let data: Uint8Array = new Uint8Array();
+  let data: Uint8Array = noBytes;
   while (reader.next()) {
     if (reader.field <= 3) numbers[reader.field - 1] = Number(reader.integer());
     else if (reader.field === 4) data = plain(reader.bytes());

@@ -1,7 +1,7 @@
 // Builds remote write 1.0 requests for programs that send many samples. The caller encodes the labels of a series once;
 // after that, a sample costs one copy. Values are copied as bits, because a number may lose the bits of a stale marker.
 import { ByteWriter } from '../base/index.ts';
-import { tagOf, writeBytes, writeDouble, writeInteger } from './field-writer.ts';
+import { tagOf, writeBytes, writeDouble, writeInteger, writeMessage } from './field-writer.ts';
 
 // Fields of prometheus.WriteRequest. The builder writes its tags into a buffer itself, because it is the hot path of an import.
 const seriesFields = { label: 1, exemplar: 3 };
@@ -53,7 +53,7 @@ export function encodeLabelFields(
     label.clear();
     writeBytes(label, pairFields.name, name);
     writeBytes(label, pairFields.value, value);
-    writeBytes(fields, seriesFields.label, label.view());
+    writeMessage(fields, seriesFields.label, label);
   }
   return fields.copy();
 }

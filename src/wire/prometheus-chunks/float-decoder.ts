@@ -92,7 +92,7 @@ export class FloatChunkDecoder {
     if (width === 0) return 0;
     if (width === 64) return twosComplement(this.#reader, 64);
     const value = this.#reader.bits(width);
-    return value > 2 ** (width - 1) ? value - 2 ** width : value;
+    return value > 1 << (width - 1) ? value - (1 << width) : value;
   }
 
   /** Reads XOR2's prefix of a value: unchanged, changed, or a stale marker (returns true). */
@@ -124,5 +124,5 @@ function setNextStart(into: SampleBuffer, startMs: number): void {
 function twosComplement(reader: BitReader, width: number): number {
   if (width === 64) return (reader.bits(32) | 0) * 2 ** 32 + reader.bits(32);
   const value = reader.bits(width);
-  return value >= 2 ** (width - 1) ? value - 2 ** width : value;
+  return value >= 1 << (width - 1) ? value - (1 << width) : value;
 }
