@@ -23,6 +23,8 @@ export const expressions = [
   'sum by (zone) (rate(latency[2m]))',
   'count by (zone) (count_over_time({__name__=~"latency|orders_total"}[1m]))',
   'count by (zone) (label_replace(orders_total, "zone", "$1", "pod", "(.).*"))',
+  'limit_ratio(0.5, orders_total)',
+  'limit_ratio(0.5, rate(orders_total[5m]))',
   'absent(rare)',
   'sum(rare) or vector(0)',
 ];

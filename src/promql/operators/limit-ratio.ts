@@ -1,7 +1,7 @@
 // `limit_ratio`: selects a share of the series by the hash of their labels. So it always selects the same series, and `limit_ratio(r, v)`
 // and `limit_ratio(r - 1, v)` together select every series once. The hash is that of Prometheus (XXH64 over its packed labels), so the
 // selection is the same, too.
-import type { Labels } from '../../model/index.ts';
+import { factOf, type Labels } from '../../model/index.ts';
 import type { OutputSeries, Row, VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
 import { executionError } from './errors.ts';
@@ -13,6 +13,8 @@ export class LimitRatioOperator implements VectorOperator {
   readonly #input: VectorOperator;
   readonly #ratios: Float64Array;
   readonly #chosen: Uint8Array;
+  /** NaN until a series is read. They stay with the list, because the hash costs more than the rest of the query. */
+  readonly #positions: Float64Array;
 
   /** `ratios`: the ratio at each step. Outside [-1, 1] it is limited, with a warning. */
   constructor(input: VectorOperator, ratios: Float64Array, offset: number, evaluation: Evaluation) {
@@ -21,6 +23,12 @@ export class LimitRatioOperator implements VectorOperator {
     this.#input = input;
     this.#ratios = ratios;
     this.#chosen = new Uint8Array(ratios.length);
+    this.#positions = factOf(
+      this.series,
+      'sample positions',
+      () => new Float64Array(this.series.length).fill(NaN),
+      ({ byteLength }) => byteLength,
+    );
     if (ratios.includes(NaN)) throw executionError('Ratio value is NaN');
     const ratioMax = ratios.reduce((a, b) => Math.max(a, b), -Infinity);
     const ratioMin = ratios.reduce((a, b) => Math.min(a, b), Infinity);
@@ -31,7 +39,9 @@ export class LimitRatioOperator implements VectorOperator {
 
   read(index: number, row: Row): void {
     this.#input.read(index, row);
-    const position = samplePosition((this.series[index] as OutputSeries).labels);
+    if (Number.isNaN(this.#positions[index]))
+      this.#positions[index] = samplePosition((this.series[index] as OutputSeries).labels);
+    const position = this.#positions[index] as number;
     for (let step = 0; step < row.stepsCount; step++) {
       const ratio = Math.max(-1, Math.min(1, this.#ratios[step] as number));
       const isChosen = ratio >= 0 ? position < ratio : position >= 1 + ratio;
@@ -47,17 +57,15 @@ function samplePosition(labels: Labels): number {
 }
 
 /** Each name and value after its length: one byte, or 255 and three bytes. */
-function packLabels(labels: Labels): Uint8Array {
-  const encoder = new TextEncoder();
-  const bytes: number[] = [];
-  for (const part of labels.pairs) {
-    const encoded = encoder.encode(part);
-    const { length } = encoded;
-    if (length < 255) bytes.push(length);
-    else bytes.push(255, length & 255, (length >> 8) & 255, (length >> 16) & 255);
-    bytes.push(...encoded);
+function packLabels({ pairs }: Labels): Uint8Array {
+  const bytes = Buffer.allocUnsafe(pairs.reduce((sum, part) => sum + 4 + Buffer.byteLength(part), 0));
+  let at = 0;
+  for (const part of pairs) {
+    const length = Buffer.byteLength(part);
+    at = length < 255 ? bytes.writeUInt8(length, at) : bytes.writeUInt32LE(((length << 8) | 255) >>> 0, at);
+    at += bytes.write(part, at);
   }
-  return Uint8Array.from(bytes);
+  return bytes.subarray(0, at);
 }
 
 const prime1 = 0x9e3779b185ebca87n;

@@ -50,18 +50,25 @@ function countedLane(reader: HeadReader, hiddenRefs: readonly number[]): Counted
   };
 }
 
-/** The values of a label with their numbers of series. Each is taken from the first lane that has it, so that no list of them is kept. */
-function* valuesOf(
+/** Visits the values of a label with their numbers of series. Each is taken from the first lane that has it, so no list is kept. */
+function visitValues(
   name: Uint8Array,
   lanes: readonly CountedLane[],
-): Generator<[value: Uint8Array, seriesCount: number]> {
+  visit: (reader: HeadReader, pair: number, seriesCount: number) => void,
+): void {
   for (const [index, { reader, seriesCountOf }] of lanes.entries()) {
     const [earlier, later] = [lanes.slice(0, index), lanes.slice(index + 1)];
     for (const pair of reader.pairsOfName(name)) {
-      const value = reader.pairValue(pair);
-      const countIn = (lane: CountedLane): number => lane.seriesCountOf(lane.reader.findPair(name, value));
-      if (seriesCountOf(pair) === 0 || earlier.some((lane) => countIn(lane) > 0)) continue;
-      yield [value, later.reduce((sum, lane) => sum + countIn(lane), seriesCountOf(pair))];
+      let seriesCount = seriesCountOf(pair);
+      if (seriesCount === 0) continue;
+      // Only other lanes need a copy of the value.
+      if (lanes.length > 1) {
+        const value = reader.pairValue(pair);
+        const countIn = (lane: CountedLane): number => lane.seriesCountOf(lane.reader.findPair(name, value));
+        if (earlier.some((lane) => countIn(lane) > 0)) continue;
+        seriesCount = later.reduce((sum, lane) => sum + countIn(lane), seriesCount);
+      }
+      visit(reader, pair, seriesCount);
     }
   }
 }
@@ -88,13 +95,13 @@ export function tsdbStatus(
   let labelPairsCount = 0;
   for (const [name, nameBytes] of names) {
     let [valuesCount, memoryBytes] = [0, 0];
-    for (const [value, seriesCount] of valuesOf(nameBytes, lanes)) {
+    visitValues(nameBytes, lanes, (reader, pair, seriesCount) => {
       tick();
       valuesCount++;
-      memoryBytes += value.length * seriesCount;
-      byPair.add(seriesCount, () => `${name}=${utf8Text(value)}`);
-      if (name === metricNameLabel) byMetric.add(seriesCount, () => utf8Text(value));
-    }
+      memoryBytes += reader.pairValueBytes(pair) * seriesCount;
+      byPair.add(seriesCount, () => `${name}=${utf8Text(reader.pairValue(pair))}`);
+      if (name === metricNameLabel) byMetric.add(seriesCount, () => utf8Text(reader.pairValue(pair)));
+    });
     if (valuesCount === 0) continue;
     labelPairsCount += valuesCount;
     byValueCount.add(valuesCount, () => name);
