@@ -153,7 +153,7 @@ suite('one node for a small team', { skip }, () => {
 
   test('a wrong retention hides a sample, and its correction brings it back', async () => {
     const search = query('rehearsal[30d]');
-    await terminal.paste(`${ask('import/prometheus')} -d 'rehearsal 1 ${Date.now() - 10 * dayMs}'`);
+    await terminal.paste(`${ask('import/prometheus')} -d 'rehearsal 1 ${Date.now() - 6 * dayMs}'`);
     assert.match(await terminal.paste(search), /"rehearsal"/);
     await terminal.paste("sed -i 's/keep: 1y/keep: 1d/' timbala.yml");
     await terminal.pasteUntil(search, /"result":\[\]/);
