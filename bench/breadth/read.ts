@@ -36,6 +36,8 @@ export interface Read {
   readonly isUnsteady?: boolean;
   /** True if each request starts a process, which no warm-up helps. */
   readonly isCommand?: boolean;
+  /** True if it takes seconds, and no target depends on it. */
+  readonly hasOneTurn?: boolean;
 }
 
 type Parameters = Readonly<Record<string, string>>;
@@ -129,6 +131,7 @@ export const remoteRead = (name: string, metric: string, answerType: ReadAnswerT
 export const exported = (format: string, selector: string): Read => ({
   name: `export as ${format}`,
   isCommand: true,
+  hasOneTurn: format !== 'jsonl',
   // 0.8.0 wrote stale markers into CSV.
   isUnsteady: format === 'csv',
   lackedBy: format === 'jsonl' ? ['prometheus'] : ['prometheus', 'victoriametrics'],

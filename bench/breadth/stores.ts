@@ -34,7 +34,10 @@ async function measureHeadAndDisk(
   const [head, disk] = [`${size}, head`, `${size}, disk`];
   const isChosen = (stage: string): boolean => survey.chosen(stage, reads).length > 0;
   if (!isChosen(head) && !isChosen(disk)) return;
-  const peers = withArguments(options.peers, { prometheus: ['--enable-feature=promql-experimental-functions'] });
+  const peers = withArguments(options.peers, {
+    prometheus: ['--enable-feature=promql-experimental-functions'],
+    victoriametrics: ['-search.maxSeries=10000000'],
+  });
   await withGroup(options, peers, async (group) => {
     const senders = sendersFrom(Date.now() - loadedMs);
     const [{ site: first }] = senders;

@@ -8,7 +8,7 @@ import { type Started, untilIdle } from '../side-by-side.ts';
 import type { Asked, Read } from './read.ts';
 
 /** A cheap request is repeated for so long in each turn. */
-const turnMsMin = 40;
+const turnMsMin = 25;
 /** V8 needs several requests to compile their code. Dear requests get there with fewer. */
 const warmUp = { requestsMin: 8, msMin: 100, msMax: 800 };
 
@@ -39,7 +39,7 @@ export class Survey {
       await withClients(able, endMs, async (servers) => {
         await this.#compare(`${stage}: ${read.name}`, read, servers);
         for (const asked of servers) if (asked.peer.isOurs) await warm(read, asked);
-        for (let round = 0; round < this.rounds; round++)
+        for (let round = 0; round < (read.hasOneTurn ? 1 : this.rounds); round++)
           for (const asked of rotated(servers, round))
             this.add(stage, read.name, 'ms', asked, await cpuMsOf(read, asked));
       });
