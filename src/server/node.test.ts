@@ -361,5 +361,6 @@ test('the slowest queries have all the samples that they have read', async () =>
   const counts = data.queries
     .filter(({ params }) => JSON.stringify(params).includes('counted'))
     .map(({ samplesRead, longest }) => [samplesRead, longest.samplesRead]);
-  assert.deepEqual(counts.flat(), [100, 100, 100, 100]);
+  // Federation reads only the newest sample.
+  assert.deepEqual(counts.map(String).sort(), ['1,1', '100,100']);
 });
