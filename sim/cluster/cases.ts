@@ -180,6 +180,32 @@ const setBack =
 
 export const setBackToSnapshot = setBack();
 
+/** The restored machine reaches only a member that has joined since, and so has never seen its WAL. */
+export const setBackBeforeJoin: Case = async (seed, plant) => {
+  const stage = await Stage.set(seed, plant, 3);
+  const { cluster } = stage;
+  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const machine = cluster.machines.get(b);
+  const snapshot = machine?.disk.copy();
+  stage.split(c);
+  for (let count = 0; count < 4; count++) stage.write(a, cluster.newSample(series));
+  await stage.pass(2 * secondMs);
+  for (const name of [a, b]) cluster.crash(name);
+  if (machine && snapshot) machine.disk = snapshot;
+  cluster.network.heal();
+  stage.cut(b, c);
+  cluster.start(b, [a, c]);
+  cluster.add('newcomer', [c]);
+  await stage.pass(20 * secondMs);
+  await stage.read('newcomer');
+  // At this start, it already knows the new member.
+  cluster.crash(b);
+  cluster.start(b, [a, c]);
+  await stage.pass(2 * minuteMs);
+  await stage.read('newcomer');
+  return stage.end();
+};
+
 /** It first runs twice without its peers. The writes that it refuses meanwhile carry its WAL past what they have seen. */
 export const setBackAndRestarted = setBack(async (stage, name) => {
   const { cluster } = stage;
@@ -449,6 +475,7 @@ export const cases: Readonly<Record<string, Case>> = {
   deletedAcrossSplit,
   leftWithOneOwner,
   retriedWhileAway,
+  setBackBeforeJoin,
   setBackToSnapshot,
   setBackAndRestarted,
   lostStoreHeardWhileReplaying,

@@ -27,6 +27,7 @@ import {
   retriedThenPowerLost,
   retriedWhileAway,
   setBackAndRestarted,
+  setBackBeforeJoin,
   setBackToSnapshot,
   writtenWhileDropping,
 } from './cases.ts';
@@ -138,6 +139,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
     case: setBackAndRestarted,
     decisions: { startPosition: (recoveredPosition) => recoveredPosition },
   },
+  'a rollback that only a new member sees': { case: setBackBeforeJoin, decisions: { answersNewcomer: () => true } },
   'a directory that was set back': { case: setBackToSnapshot, decisions: { continues: () => true } },
   'a partition that is being dropped, confirmed': {
     case: writtenWhileDropping,

@@ -35,11 +35,11 @@ test('the file has what was seen of stores that somebody still has, and the boun
     ['', 7],
     ['b', Number.MAX_SAFE_INTEGER],
   ]);
-  const saved = seen.encode((store) => store === 'kept', bounds);
+  const saved = seen.encode((store) => store === 'kept', { bounds, earlier: [] });
   seen.note('kept', life(1, 0, 100));
   assert.ok(!seen.isChanged);
   const loaded = new SeenLives(decisions);
-  assert.deepEqual(loaded.load(saved), bounds);
+  assert.deepEqual(loaded.load(saved).bounds, bounds);
   assert.ok(!loaded.note('kept', life(3, 99)));
   assert.ok(loaded.note('gone', life(3, 0)));
 });

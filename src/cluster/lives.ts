@@ -28,12 +28,20 @@ const seenCodec = list(struct({ store: text, id: uvarint, position: uvarint }));
 
 /** Begins the keys of a node's own entries. 0.8.0 drops them, as it must, because that release tells later positions. */
 const boundMark = '?';
+/** Begins the names of the members that a node knew at its first start that none of them has checked. */
+const earlierMark = '!';
 /** The name that stands for all peers without a bound of their own. */
 const anyPeer = '';
 const unbounded = Number.MAX_SAFE_INTEGER;
 
 /** The latest position that each peer may be told. */
 type Bounds = ReadonlyMap<NodeName, number>;
+
+/** What a node keeps about its own starts until they are checked. */
+interface Unchecked {
+  readonly bounds: Bounds;
+  readonly earlier: readonly NodeName[];
+}
 
 export class SeenLives {
   readonly #seen = new Map<StoreId, { readonly id: number; readonly position: number }>();
@@ -60,22 +68,25 @@ export class SeenLives {
   }
 
   /** Leaves out, and forgets, the stores that are in no entry any more. */
-  encode(isKept: (store: StoreId) => boolean, bounds: Bounds): Uint8Array {
+  encode(isKept: (store: StoreId) => boolean, { bounds, earlier }: Unchecked): Uint8Array {
     this.#isChanged = false;
     for (const store of this.#seen.keys()) if (!isKept(store)) this.#seen.delete(store);
     const entries = [...this.#seen].map(([store, seen]) => ({ store, ...seen }));
     for (const [name, position] of bounds) entries.push({ store: boundMark + name, id: 0, position });
+    for (const name of earlier) entries.push({ store: earlierMark + name, id: 0, position: 0 });
     return encode(seenCodec, entries);
   }
 
   /** Throws a DECODE_ error. */
-  load(encoded: Uint8Array): Bounds {
+  load(encoded: Uint8Array): Unchecked {
     const bounds = new Map<NodeName, number>();
+    const earlier: NodeName[] = [];
     for (const { store, id, position } of decode(seenCodec, encoded)) {
       if (store.startsWith(boundMark)) bounds.set(store.slice(boundMark.length), position);
+      else if (store.startsWith(earlierMark)) earlier.push(store.slice(earlierMark.length));
       else this.#seen.set(store, { id, position });
     }
-    return bounds;
+    return { bounds, earlier };
   }
 }
 
@@ -95,6 +106,8 @@ export class Lives {
   #bounds: Bounds = new Map();
   /** Peers that have accepted the position of this life. Their bounds end when that is saved. */
   readonly #checkers = new Set<NodeName>();
+  /** The other members at the first unchecked start. Only they can have seen the life before it. */
+  #earlier: ReadonlySet<NodeName> = new Set();
   #hasBegun = false;
   #hasSaveFailed = false;
   #saved: Promise<void> = Promise.resolve();
@@ -106,7 +119,9 @@ export class Lives {
 
   async load(): Promise<void> {
     const encoded = await this.#host.store.loadState('lives');
-    if (encoded) this.#bounds = this.#seen.load(encoded);
+    const { bounds = this.#bounds, earlier = [] } = encoded ? this.#seen.load(encoded) : {};
+    this.#bounds = bounds;
+    this.#earlier = new Set(earlier.length > 0 ? earlier : this.#host.otherMembers.map(({ name }) => name));
   }
 
   /** To be called when the WAL is replayed, and before it is flushed. */
@@ -140,6 +155,17 @@ export class Lives {
     if (this.#boundOf(peer) !== unbounded) void this.#save().catch(reportIfBug);
   }
 
+  /** Whether a read of this peer may count on the store. A peer that has seen an earlier life checks each response itself. */
+  isReliableFor(peer: NodeName): boolean {
+    return this.#earlier.has(peer) || this.#answersNewcomers;
+  }
+
+  get #answersNewcomers(): boolean {
+    const earlier = this.#host.otherMembers.filter(({ name }) => this.#earlier.has(name));
+    const checkers = earlier.filter(({ name }) => this.#checkers.has(name));
+    return this.#host.decisions.answersNewcomer(earlier.length, checkers.length);
+  }
+
   /** See `SeenLives.note`. */
   note(store: StoreId, life: Life): boolean {
     return this.#seen.note(store, life);
@@ -164,7 +190,10 @@ export class Lives {
     const bounds = new Map(this.#bounds);
     for (const name of this.#checkers) bounds.set(name, unbounded);
     if (this.#checkers.size > 0 && otherMembers.every(({ name }) => this.#checkers.has(name))) bounds.clear();
-    const encoded = this.#seen.encode((id) => stores.has(id), bounds);
+    const encoded = this.#seen.encode((id) => stores.has(id), {
+      bounds,
+      earlier: this.#answersNewcomers ? [] : [...this.#earlier],
+    });
     this.#hasSaveFailed = true;
     await store.saveState('lives', encoded);
     this.#hasSaveFailed = false;

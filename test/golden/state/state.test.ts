@@ -30,8 +30,16 @@ test('the positions that peers have not checked are read apart from what was see
   const entries = ['0273310764', '013f000a', '023f6200ffffffffffffff0f'];
   const content = Buffer.from(`03${entries.join('')}`, 'hex');
   const seen = new SeenLives(decisions);
-  const bounds = seen.load(content);
-  assert.deepEqual(Object.fromEntries(bounds), { '': 10, b: Number.MAX_SAFE_INTEGER });
+  const unchecked = seen.load(content);
+  assert.deepEqual(Object.fromEntries(unchecked.bounds), { '': 10, b: Number.MAX_SAFE_INTEGER });
   assert.equal(seen.note('s1', { id: 8, startPosition: 99, position: 99 }), false);
-  assert.deepEqual(Buffer.from(seen.encode(() => true, bounds)), content);
+  assert.deepEqual(Buffer.from(seen.encode(() => true, unchecked)), content);
+});
+
+test('the members that must check a start are kept in the file of lives', () => {
+  const content = Buffer.from('010221610000', 'hex');
+  const seen = new SeenLives(decisions);
+  const unchecked = seen.load(content);
+  assert.deepEqual(unchecked.earlier, ['a']);
+  assert.deepEqual(Buffer.from(seen.encode(() => true, unchecked)), content);
 });
