@@ -156,21 +156,26 @@ suite('releases in an API server', { skip: withoutHelm || withoutApiServer }, ()
   });
 
   test('a release of an earlier version upgrades with its values, also by --reuse-values', async () => {
+    const withKey = { ...earlierValues, security: { ...earlierValues.security, gossipKeyFile: 'gossip.key' } };
     for (const { version, values } of earlierVersions.flatMap((each) =>
-      [{}, earlierValues].map((set) => ({ version: each, values: { ...set, retention: '5y,70GB' } })),
+      [{}, withKey].map((set) => ({ version: each, values: { ...set, retention: '5y,70GB' } })),
     )) {
       const release = await Release.prepare(server);
       const kept = async (): Promise<unknown> => {
         const changing = new Set(['automountServiceAccountToken', 'env', 'lifecycle', 'volumeMounts', 'volumes']);
-        return JSON.parse(JSON.stringify(await release.pod(), (key, value) => (changing.has(key) ? undefined : value)));
+        const text = JSON.stringify(await release.pod(), (key, value) => (changing.has(key) ? undefined : value));
+        // Earlier charts did not need the first flag, and the second is now a variable.
+        return JSON.parse(text.replaceAll(/,"--(?:uneven-zone|gossip-key-file)=[^"]*"/g, ''));
       };
       release.apply(values, { chart: earlierChart(version) });
       const earlier = await kept();
-      release.apply({}, { isReusing: true });
+      const key = 'security' in values ? { keySecret: '' } : {};
+      release.apply(key, { isReusing: true });
       assert.deepEqual(await kept(), earlier);
-      release.apply(values);
+      release.apply({ ...values, ...key });
       assert.deepEqual(await kept(), earlier);
       assert.equal(await hasToken(release), false);
+      assert.match(JSON.stringify(await release.pod()), 'security' in values ? /timbala\/gossip\.key/ : /timbala\.key/);
     }
   });
 
