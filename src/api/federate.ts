@@ -11,6 +11,7 @@ import {
   decodeHistogram,
   Labels,
   LabelsSet,
+  type Matcher,
   metricNameLabel,
   SampleBuffer,
 } from '../model/index.ts';
@@ -64,7 +65,10 @@ export async function answerFederate(
   const control = call.control(undefined);
   const check = (): void => control.check();
   const added = new Labels(call.federatedLabels ?? []);
-  const found = distinct(await latestSamples(context, call, control), added, check);
+  const selectors = anySelectorsParameter(context.parse, call.parameters);
+  const latest = await latestSamples(context, selectors, call.nowMs, control);
+  // One selection is sorted and distinct already.
+  const found = selectors.length === 1 && added.size === 0 ? latest : distinct(latest, added, check);
   // Throws if the client demands a complete answer. Otherwise missing samples can't be told: the format has no warnings.
   completeness(context, call);
   const families = familiesOf(found, added, format, check);
@@ -72,9 +76,14 @@ export async function answerFederate(
   return { chunks, headers: { 'content-type': format.contentType, vary: 'accept, accept-encoding' } };
 }
 
-async function latestSamples(context: QueryContext, call: ApiCall, control: QueryControl): Promise<LatestSample[]> {
-  const range = { startMs: call.nowMs - lookbackMs, endMs: call.nowMs };
-  const requests = anySelectorsParameter(context.parse, call.parameters).map((matchers) => ({ ...range, matchers }));
+async function latestSamples(
+  context: QueryContext,
+  selectors: readonly (readonly Matcher[])[],
+  nowMs: number,
+  control: QueryControl,
+): Promise<LatestSample[]> {
+  const range = { startMs: nowMs - lookbackMs, endMs: nowMs };
+  const requests = selectors.map((matchers) => ({ ...range, matchers }));
   const samples = new SampleBuffer(256, (additional) => control.addBytes(16 * additional));
   const found: LatestSample[] = [];
   // Several selectors may match the same series.
