@@ -1,7 +1,7 @@
 // The query offset of rules for which none is set. Pushed samples arrive late, so rules must wait for them. Scraped samples need only the
 // time for a failover. Both facts are the cluster's, because all owners of a group must write the same timestamps.
 import type { WriteBody } from '../../api/index.ts';
-import { errorMessage, fallBackTo, kib, mib, minuteMs, reportIfBug, secondMs } from '../../base/index.ts';
+import { errorMessage, fallBackTo, mib, minuteMs, reportIfBug, secondMs } from '../../base/index.ts';
 import { type DocumentSet, type Fact, factChange, hasFact } from '../../documents/index.ts';
 import { since } from '../../model/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
@@ -12,8 +12,13 @@ import type { ClusterVersion } from '../cluster-version.ts';
 const currentMs = 5 * minuteMs;
 /** Release 0.8.0 noted no pushes. So a store that is not new gives its senders this time to come back. */
 const listeningMs = 2 * minuteMs;
-/** Bounds the work of the main thread while much history arrives. A sender of current samples is noticed by a later request. */
-const searchedBytesPerMs = kib;
+/**
+ * These bound the work of the main thread while much history arrives: searching a megabyte takes a tenth of a second. A sender of current
+ * samples is noticed by a later request.
+ */
+const searchedBytesPerMs = 32;
+const searchCreditMs = 8 * secondMs;
+const searchPauseMsMax = 30 * secondMs;
 const searchedBytesMax = 32 * mib;
 
 export interface UsualOffsetOptions {
@@ -57,7 +62,8 @@ export class UsualOffset {
     const { clock, documents } = this.#options;
     const nowMs = clock.monotonicMs();
     if (hasFact(documents, 'pushed') || nowMs < this.#nextSearchMs) return;
-    this.#nextSearchMs = Math.max(this.#nextSearchMs, nowMs - secondMs) + lengthBytes / searchedBytesPerMs;
+    const pauseMs = Math.min(lengthBytes / searchedBytesPerMs, searchPauseMsMax);
+    this.#nextSearchMs = Math.max(this.#nextSearchMs, nowMs - searchCreditMs) + pauseMs;
     const search = async (): Promise<boolean> =>
       hasSampleAfter(
         unwrapSnappy(new Uint8Array(buffer, 0, lengthBytes), searchedBytesMax),

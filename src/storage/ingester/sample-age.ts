@@ -45,6 +45,14 @@ export interface RowKinds {
   readonly firstExemplarRow: number;
 }
 
+/** Reads the halves of each timestamp, because this runs for every sample of every write, and a BigInt may be allocated. */
+function hasBefore({ buffer, byteOffset, length }: BigInt64Array, beforeMs: number): boolean {
+  const halves = new Int32Array(buffer, byteOffset, 2 * length);
+  for (let at = 0; at < halves.length; at += 2)
+    if ((halves[at + 1] as number) * 2 ** 32 + ((halves[at] as number) >>> 0) < beforeMs) return true;
+  return false;
+}
+
 /** Undefined if nothing is stored before `beforeMs`. */
 export function pastSamplesIn(
   { refs, samplesEnd, timestampsMs }: SampleBatch,
@@ -52,11 +60,9 @@ export function pastSamplesIn(
   beforeMs: number,
   { reader }: LiveHead,
 ): PastSamples | undefined {
-  const boundMs = BigInt(Math.floor(beforeMs));
-  let at = 0;
   // Nearly all requests end here.
-  while (at < timestampsMs.length && (timestampsMs[at] as bigint) >= boundMs) at++;
-  if (at === timestampsMs.length) return undefined;
+  if (!hasBefore(timestampsMs, Math.floor(beforeMs))) return undefined;
+  const boundMs = BigInt(Math.floor(beforeMs));
   let [samplesCount, exemplarsCount, oldestMs, oldestRef] = [0, 0, boundMs, rejectedRef];
   for (let row = 0; row < refs.length; row++) {
     const [ref, end] = [refs[row] as number, samplesEnd[row] as number];
