@@ -4,7 +4,7 @@ import { errorMessage, mib, reportIfBug } from '../../base/index.ts';
 import { type AppendedFile, type Clock, type OpenAppendedFile, sleep, type Timer } from '../../ports/index.ts';
 
 /** A write costs more than the line of a small query, so lines are collected for this long. */
-const collectMs = 50;
+const collectMs = 200;
 const waitingLengthMax = 8 * mib;
 const newline = 0x0a;
 
