@@ -153,20 +153,26 @@ export const retriedWhileAway: Case = async (seed, plant) => {
   return stage.end();
 };
 
+/** Only owner `a` has some acknowledged samples: `c` is cut off, and `b` is stopped, with a disk from before them. */
+async function restoredOwner(...[seed, plant]: Parameters<Case>) {
+  const stage = await Stage.set(seed, plant, 3);
+  const { cluster } = stage;
+  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const machine = cluster.machines.get(b);
+  const snapshot = machine?.disk.copy();
+  stage.split(c);
+  for (let count = 0; count < 4; count++) stage.write(a, cluster.newSample(series));
+  await stage.pass(2 * secondMs);
+  cluster.crash(b);
+  if (machine && snapshot) machine.disk = snapshot;
+  return { stage, cluster, a, b, c };
+}
+
 /** A machine's disk is restored from a snapshot, which lacks samples that the machine has acknowledged. */
 const setBack =
   (beforeContact?: (stage: Stage, name: NodeName) => Promise<void>): Case =>
   async (seed, plant) => {
-    const stage = await Stage.set(seed, plant, 3);
-    const { cluster } = stage;
-    const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
-    const machine = cluster.machines.get(b);
-    const snapshot = machine?.disk.copy();
-    stage.split(c);
-    for (let count = 0; count < 4; count++) stage.write(a, cluster.newSample(series));
-    await stage.pass(2 * secondMs);
-    cluster.crash(b);
-    if (machine && snapshot) machine.disk = snapshot;
+    const { stage, cluster, a, b, c } = await restoredOwner(seed, plant);
     await beforeContact?.(stage, b);
     cluster.start(b, [a, c]);
     // It replays its WAL twice, because it becomes a new store.
@@ -182,16 +188,8 @@ export const setBackToSnapshot = setBack();
 
 /** The restored machine reaches only a member that has joined since, and so has never seen its WAL. */
 export const setBackBeforeJoin: Case = async (seed, plant) => {
-  const stage = await Stage.set(seed, plant, 3);
-  const { cluster } = stage;
-  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
-  const machine = cluster.machines.get(b);
-  const snapshot = machine?.disk.copy();
-  stage.split(c);
-  for (let count = 0; count < 4; count++) stage.write(a, cluster.newSample(series));
-  await stage.pass(2 * secondMs);
-  for (const name of [a, b]) cluster.crash(name);
-  if (machine && snapshot) machine.disk = snapshot;
+  const { stage, cluster, a, b, c } = await restoredOwner(seed, plant);
+  cluster.crash(a);
   cluster.network.heal();
   stage.cut(b, c);
   cluster.start(b, [a, c]);
