@@ -1,39 +1,14 @@
-// The query log of a real process, beside that of a real Prometheus, and refused credentials in the audit log.
+// The query log of a node, and refused credentials in the audit log.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { encodeReadRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { startTestNode, until, writeHeaders } from '../fixtures/server/node.ts';
 import { Shell } from '../support/documented-commands.ts';
-import { findPrometheus, startPrometheus, startTimbala } from '../support/servers.ts';
+import { linesOf, someLines } from '../support/query-log.ts';
 import { Client, webConfig } from '../tenants/support.ts';
-
-interface Line {
-  readonly [field: string]: unknown;
-  readonly params: { readonly query: string };
-  readonly httpRequest?: { readonly path: string };
-}
-
-const linesOf = (path: string): Line[] =>
-  existsSync(path)
-    ? readFileSync(path, 'utf8')
-        .split('\n')
-        .slice(0, -1)
-        .map((line) => JSON.parse(line) as Line)
-    : [];
-
-async function someLines(path: string, count: number, isWanted: (line: Line) => unknown = () => true): Promise<Line[]> {
-  await until(() => linesOf(path).filter(isWanted).length >= count, `${count} lines`);
-  return linesOf(path).filter(isWanted);
-}
-
-/** Such as `params.query: string`. */
-const fieldsOf = (value: unknown, path = ''): string[] =>
-  typeof value === 'object'
-    ? Object.entries(value ?? {}).flatMap(([key, inner]) => fieldsOf(inner, `${path}.${key}`))
-    : [`${path}: ${typeof value}`];
 
 function shellOf(t: TestContext): Shell {
   const shell = new Shell();
@@ -54,63 +29,6 @@ async function nodeWith(t: TestContext, path: string, web = '') {
   await started.node.ready;
   return { ...started, shell, file: join(shell.directory, path) };
 }
-
-const binary = findPrometheus(3)?.path;
-
-test(
-  'the lines have the fields of Prometheus, and the same parameters',
-  { skip: !binary && 'SKIPPED, NOT PROVED: no Prometheus 3' },
-  async (t) => {
-    const { directory } = shellOf(t);
-    const config = 'global: {query_log_file: queries.log, evaluation_interval: 1s}\nrule_files: [rules.yml]\n';
-    const asked = [
-      [
-        'query',
-        { query: 'label_replace(\n vector(1),\r\n "a", \'"b\\\\\', "", ""\n) # \u2028 \u0007', time: '1700000000.5' },
-      ],
-      ['query_range', { query: 'vector(1)', start: '2024-01-31T13:00:00+01:00', end: '1706706000', step: '1m30s' }],
-      ['query', { query: 'label_replace(vector(1), "a", "b", "c", "(")', time: '1' }],
-    ] as const;
-    const logOf = async (name: string, start: typeof startTimbala): Promise<Line[]> => {
-      const own = join(directory, name);
-      mkdirSync(own);
-      writeFileSync(join(own, 'rules.yml'), 'groups: [{name: sums, rules: [{record: seven, expr: vector(7)}]}]');
-      const server = await start({ directory: own, config });
-      try {
-        for (const [path, form] of asked)
-          await (
-            await fetch(`${server.url}/api/v1/${path}`, { method: 'POST', body: new URLSearchParams(form) })
-          ).text();
-        const file = join(own, 'queries.log');
-        const ofRules = await someLines(file, 1, ({ ruleGroup }) => ruleGroup);
-        return [...(await someLines(file, asked.length, ({ httpRequest }) => httpRequest)), ...ofRules.slice(0, 1)];
-      } finally {
-        await server.stop();
-      }
-    };
-    const theirs = await logOf('prometheus', (options) => startPrometheus({ ...options, binary: binary ?? '' }));
-    const ours = await logOf('timbala', startTimbala);
-    assert.equal(ours.length, theirs.length);
-    for (const [index, expected] of theirs.entries()) {
-      const line = ours[index] as Line;
-      assert.deepEqual(
-        fieldsOf(expected).filter((field) => !fieldsOf(line).includes(field)),
-        [],
-      );
-      for (const field of ['level', 'msg', 'error', ...(expected.httpRequest ? ['params'] : [])])
-        assert.deepEqual(line[field], expected[field]);
-      assert.deepEqual({ ...line.httpRequest, ...expected.httpRequest }, { ...line.httpRequest });
-    }
-    assert.deepEqual(
-      ours.map(({ outcome }) => outcome),
-      ['success', 'success', 'execution', 'success'],
-    );
-    assert.deepEqual(
-      [ours[3]?.['ruleGroup'], ours[3]?.params.query],
-      [{ file: 'rules.yml', name: 'sums' }, 'vector(7)'],
-    );
-  },
-);
 
 test('every read is logged with its user, tenant, dashboard and outcome, and a reload opens the file again', async (t) => {
   const { url, file, shell } = await nodeWith(t, 'queries.log', webConfig);
