@@ -4,20 +4,14 @@ import { FieldReader } from './field-reader.ts';
 import { fieldsOfVersion, histogramFields, sampleFields, seriesFields } from './remote-write-fields.ts';
 
 /** `request`: not compressed. Throws WIRE_CORRUPT. */
-export const hasSampleAfter = (request: Uint8Array, version: WriteVersion, timeMs: number): boolean =>
-  hasSample(request, version, (sampleMs) => sampleMs > timeMs);
-
-export const hasSampleBefore = (request: Uint8Array, version: WriteVersion, timeMs: number): boolean =>
-  hasSample(request, version, (sampleMs) => sampleMs < timeMs);
-
-function hasSample(request: Uint8Array, version: WriteVersion, isWanted: (timeMs: number) => boolean): boolean {
+export function hasSampleBefore(request: Uint8Array, version: WriteVersion, timeMs: number): boolean {
   const fields = fieldsOfVersion[version];
   const some = (reader: FieldReader, test: (field: number) => boolean | void): boolean => {
     while (reader.next()) if (test(reader.field)) return true;
     return false;
   };
   const isFound = (point: FieldReader, timeField: number): boolean =>
-    some(point, (field) => (field === timeField ? isWanted(Number(point.integer())) : point.skip()));
+    some(point, (field) => (field === timeField ? Number(point.integer()) < timeMs : point.skip()));
   const hasFound = (series: FieldReader): boolean =>
     some(series, (field) => {
       if (field === seriesFields.sample) return isFound(series.message(), sampleFields.timestamp);

@@ -12,8 +12,8 @@ export type BodyMessage = readonly [
   isAgeLimited: boolean | undefined,
 ];
 
-/** The usual result is only a number: so many samples were stored, and there is nothing else to report. */
-export type ResultMessage = number | WriteResult;
+/** The usual result says only that samples were stored, because there is nothing else to report. */
+export type ResultMessage = [samplesCount: number, newestMs: number] | WriteResult;
 
 export function packBody({ buffer, lengthBytes, version, tenant, sender }: WriteBody): BodyMessage {
   return [buffer, lengthBytes, version, tenant, sender?.user, sender?.address, sender?.upsCount, sender?.isAgeLimited];
@@ -21,13 +21,14 @@ export function packBody({ buffer, lengthBytes, version, tenant, sender }: Write
 
 export function packResult(result: WriteResult): ResultMessage {
   if (!('outcome' in result)) return result;
-  const { samplesCount, duplicatesCount, rejections, written, age } = result.outcome;
+  const { samplesCount, duplicatesCount, newestMs, rejections, written, age } = result.outcome;
   const hasOnlyFloats = written.samples === samplesCount && written.histograms === 0 && written.exemplars === 0;
-  return hasOnlyFloats && duplicatesCount === 0 && rejections.length === 0 && !age ? samplesCount : result;
+  return hasOnlyFloats && duplicatesCount === 0 && rejections.length === 0 && !age ? [samplesCount, newestMs] : result;
 }
 
 export function unpackResult(message: ResultMessage): WriteResult {
-  if (typeof message !== 'number') return message;
-  const written = { samples: message, histograms: 0, exemplars: 0 };
-  return { outcome: { samplesCount: message, duplicatesCount: 0, rejections: [], written } };
+  if (!Array.isArray(message)) return message;
+  const [samplesCount, newestMs] = message;
+  const written = { samples: samplesCount, histograms: 0, exemplars: 0 };
+  return { outcome: { samplesCount, duplicatesCount: 0, newestMs, rejections: [], written } };
 }

@@ -17,7 +17,7 @@ export function writeRoutes({ queue, otlp, writeReport, ports, usualOffset }: No
     giveBuffer: (buffer) => queue.giveBuffer(buffer),
     async write(body, span) {
       const result = await queue.write(body, span);
-      if ('outcome' in result && result.outcome.samplesCount > 0) await usualOffset.notePush(body);
+      if ('outcome' in result) await usualOffset.notePush(result.outcome.newestMs);
       return result;
     },
   };

@@ -45,12 +45,27 @@ export interface RowKinds {
   readonly firstExemplarRow: number;
 }
 
-/** Reads the halves of each timestamp, because this runs for every sample of every write, and a BigInt may be allocated. */
-function hasBefore({ buffer, byteOffset, length }: BigInt64Array, beforeMs: number): boolean {
-  const halves = new Int32Array(buffer, byteOffset, 2 * length);
-  for (let at = 0; at < halves.length; at += 2)
-    if ((halves[at + 1] as number) * 2 ** 32 + ((halves[at] as number) >>> 0) < beforeMs) return true;
-  return false;
+/** The oldest and the newest timestamp; ∞ and −∞ if there are none. */
+export interface TimeSpan {
+  readonly oldestMs: number;
+  readonly newestMs: number;
+}
+
+/** Leaves out the rows of refused series. It reads the timestamps in halves, because a bigint for each would be allocated. */
+export function timeSpanOf({ refs, samplesEnd, timestampsMs }: SampleBatch): TimeSpan {
+  const halves = new Int32Array(timestampsMs.buffer, timestampsMs.byteOffset, 2 * timestampsMs.length);
+  let oldestMs = Number.POSITIVE_INFINITY;
+  let newestMs = Number.NEGATIVE_INFINITY;
+  for (let row = 0, at = 0; row < refs.length; row++) {
+    const end = samplesEnd[row] as number;
+    if ((refs[row] as number) >= rejectedRef) at = end;
+    for (; at < end; at++) {
+      const timeMs = (halves[2 * at + 1] as number) * 2 ** 32 + ((halves[2 * at] as number) >>> 0);
+      if (timeMs < oldestMs) oldestMs = timeMs;
+      if (timeMs > newestMs) newestMs = timeMs;
+    }
+  }
+  return { oldestMs, newestMs };
 }
 
 /** Undefined if nothing is stored before `beforeMs`. */
@@ -60,8 +75,6 @@ export function pastSamplesIn(
   beforeMs: number,
   { reader }: LiveHead,
 ): PastSamples | undefined {
-  // Nearly all requests end here.
-  if (!hasBefore(timestampsMs, Math.floor(beforeMs))) return undefined;
   const boundMs = BigInt(Math.floor(beforeMs));
   let [samplesCount, exemplarsCount, oldestMs, oldestRef] = [0, 0, boundMs, rejectedRef];
   for (let row = 0; row < refs.length; row++) {
