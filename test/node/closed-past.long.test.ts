@@ -16,6 +16,7 @@ import { bearer } from '../fixtures/server/tokens.ts';
 import { bytesField, fixed64Field, labelField, sampleField, varintField } from '../fixtures/wasm/wire-requests.ts';
 import { encodeSymbolizedRequest } from '../fixtures/wasm/wire-symbols.ts';
 import { atMs, otlpJson } from '../fixtures/wire/otlp-requests.ts';
+import { serve, textType } from '../scrape/support.ts';
 import { Shell } from '../support/documented-commands.ts';
 import { freePorts } from '../support/ports.ts';
 
@@ -308,6 +309,53 @@ test('the requests of a minute share one line, which a stop does not lose', asyn
     [0, 1].map((at) => lines.reduce((sum, line) => sum + Number(line[at]), 0)),
     [5, 8],
   );
+});
+
+test('repair brings old samples to a member that has missed them', async () => {
+  assert.ok((await send(cluster.at(2), 'importer', 'v2', 'missed', [oldMs])).ok);
+  // A coordinator that stops leaves its debts to repair.
+  await cluster.at(2).node.close();
+  await Promise.all([cluster.startAgain(0), cluster.startAgain(2)]);
+  await cluster.ready();
+  await until(
+    async () =>
+      /^timbala_cluster_repair_repair_samples_received_total [1-9]/m.test(await get(cluster.at(0), '/metrics')),
+    'repair has sent samples',
+  );
+  assert.doesNotMatch(await get(cluster.at(0), '/metrics'), /^timbala_past_samples_written_total [1-9]/m);
+});
+
+test('max_sample_age limits neither scrapes, nor rules, nor a restore', async (t) => {
+  const address = await serve(t, (_, response) => response.writeHead(200, textType).end(`scraped 1 ${oldMs}\n`));
+  const group = { name: 'late', interval: '1s', query_offset: '35d', rules: [{ record: 'ruled', expr: 'vector(1)' }] };
+  writeFileSync(join(shell.directory, 'rules.yml'), JSON.stringify({ groups: [group] }));
+  const jobs = [{ job_name: 'old', scrape_interval: '1s', static_configs: [{ targets: [address] }] }];
+  const startWith = async (file: object) => {
+    const configFile = join(shell.directory, 'exempt.yml');
+    writeFileSync(configFile, JSON.stringify({ ...file, timbala: { limits: { max_sample_age: '30d' } } }));
+    const node = await startTestNode(undefined, {
+      'config-file': configFile,
+      'web-config-file': webFile,
+      scrape: 'on',
+    });
+    t.after(() => node.node.close());
+    await node.node.ready;
+    assert.equal((await send(node, 'sender', 'text', 'refused', [oldMs])).status, 400);
+    return node;
+  };
+  const hasBoth = async (node: TestNode): Promise<boolean> => {
+    const query = 'count_over_time(scraped[20d] offset 30d) and on () count_over_time(ruled[20d] offset 30d)';
+    return (await get(node, `/api/v1/query?${new URLSearchParams({ query })}`)).includes('"value"');
+  };
+  const run = ({ url }: TestNode, line: string) =>
+    shell.run(line, {}, { TIMBALA_HTTP_ADDR: url, TIMBALA_TOKEN: 'admin' });
+
+  const first = await startWith({ rule_files: ['rules.yml'], scrape_configs: jobs });
+  await until(() => hasBoth(first), 'the scrape and the rule have stored old samples');
+  await run(first, 'timbala backup --to=backups');
+  const second = await startWith({});
+  await run(second, 'timbala restore --from=backups');
+  assert.ok(await hasBoth(second));
 });
 
 test('a single node logs an anonymous sender, and a clock that jumps ahead refuses nothing', async (t) => {
