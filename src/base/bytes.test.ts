@@ -34,3 +34,15 @@ test('a range of any length is appended, also where the buffer must grow', () =>
     assert.deepEqual(writer.copy(), Uint8Array.of(7, ...source.subarray(3, end)));
   }
 });
+
+test('content that is written before its length has the bytes of a string', () => {
+  for (const length of [0, 1, 127, 128, 16_383, 16_384, 2 ** 21]) {
+    const text = 'abc'.repeat(length).slice(0, length);
+    const [inPlace, plain] = [new ByteWriter(1), new ByteWriter()];
+    const start = inPlace.beginSized();
+    inPlace.bytes(Buffer.from(text));
+    inPlace.endSized(start);
+    plain.string(text);
+    assert.deepEqual(inPlace.view(), plain.view());
+  }
+});
