@@ -32,7 +32,10 @@ export function timelineOf(samples: SampleBuffer): CopyTimeline {
   const markersCount = markersCountOf(samples);
   let liveMs: Float64Array = timestampsMs.subarray(0, count);
   let markersMs = noTimes;
-  if (markersCount > 0) {
+  if (markersCount === 1 && samples.isStale(count - 1)) {
+    // Most series with a marker have simply ended.
+    [liveMs, markersMs] = [liveMs.subarray(0, -1), timestampsMs.subarray(count - 1, count)];
+  } else if (markersCount > 0) {
     [liveMs, markersMs] = [new Float64Array(count - markersCount), new Float64Array(markersCount)];
     for (let i = 0, marker = 0; i < count; i++) {
       if (samples.isStale(i)) markersMs[marker++] = timestampsMs[i] as number;

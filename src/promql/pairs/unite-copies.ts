@@ -61,6 +61,7 @@ export class CopiesReader {
     this.#admit = admit;
     this.#picked = new SampleBuffer(256, admit);
     this.#scratch = new SampleBuffer(256, admit);
+    this.#picked.wantsKey = this.#scratch.wantsKey = false;
   }
 
   /**
