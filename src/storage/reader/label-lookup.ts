@@ -98,6 +98,8 @@ export class LabelLookup {
 /** Selects the series of these generations, which all belong to one head. The range is left out if it covers all their samples. */
 function headExtent(generations: readonly GenerationView[], range: TimeInterval): HeadExtent {
   const slots = generations.map(({ slot }) => slot);
+  // Just after a flush, few of the head's series have a sample.
+  const all = { slots, seriesCountMax: generations.reduce((sum, { samplesCount }) => sum + samplesCount, 0) };
   const isCut = ({ minMs, maxMs }: GenerationView): boolean => minMs < range.startMs || maxMs > range.endMs;
-  return generations.some(isCut) ? { slots, startMs: range.startMs, endMs: range.endMs } : { slots };
+  return generations.some(isCut) ? { ...all, startMs: range.startMs, endMs: range.endMs } : all;
 }
