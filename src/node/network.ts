@@ -15,6 +15,7 @@ import type {
   StreamProtection,
 } from '../ports/index.ts';
 import type { Authority } from './certificates.ts';
+import { networkReason } from './outgoing/failures.ts';
 
 /** Bursts of gossip exceed the default of the kernel, which is 212 KB on Linux. */
 const receiveBufferBytes = 2 * 1024 * 1024;
@@ -51,16 +52,16 @@ function bindFailed(what: string, { host, port }: NetworkAddress, cause: unknown
 }
 
 function streamFailure(
-  cause: NodeJS.ErrnoException & { reason?: string },
+  cause: NodeJS.ErrnoException,
   socket: TcpSocket,
   { failureCode = 'PEER_TLS' }: Sockets,
 ): TimbalaError {
-  const { code = '', message, reason = message } = cause;
+  const { code = '', message } = cause;
   if (message.includes('wrong version number')) return new TimbalaError(failureCode, 'it uses no TLS', { cause });
   if (code.startsWith('ERR_SSL_') || code === 'EPROTO' || (socket as TLSSocket).authorizationError)
     return new TimbalaError(
       failureCode,
-      failureCode === 'PEER_KEY' ? 'it does not have the key of this node' : reason,
+      failureCode === 'PEER_KEY' ? 'it does not have the key of this node' : networkReason(cause),
       { cause },
     );
   if (code === 'ECONNREFUSED') return new TimbalaError('NETWORK_REFUSED', message, { cause });
