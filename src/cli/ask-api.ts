@@ -1,9 +1,10 @@
 // Requests of commands to the JSON API of a running node.
-import { answerFailure, type AskedNode, askNode, codedErrorIn, notReached } from './asked-node.ts';
+import { TimbalaError } from '../base/index.ts';
+import { answerFailure, type AskedNode, askNode, codedErrorIn, jsonErrorIn, notReached } from './asked-node.ts';
 
 /**
- * Returns `data` of the answer. With a `body` it is a POST, which needs `role`. Throws CLUSTER_NOT_REACHED, and the errors of the node with
- * their codes.
+ * Returns `data` of the answer. With a `body` it is a POST, which needs `role`. Throws CLUSTER_NOT_REACHED, COMMAND_INVALID, and the errors
+ * of the node with their codes.
  */
 export async function askApi<Data>(
   node: AskedNode,
@@ -22,5 +23,9 @@ export async function askApi<Data>(
   if (status === 204) return undefined as Data;
   if (status === 200 && text.startsWith('{"status":"success"')) return (JSON.parse(text) as { data: Data }).data;
   const failure = answerFailure(node, status, status === 200 ? 'is not a response from a Timbala node' : text, role);
-  throw codedErrorIn(status, text) ?? notReached(node, failure);
+  // Prometheus's errors, such as that of a mistyped selector, have no code.
+  const mistake = status === 400 ? jsonErrorIn(text) : undefined;
+  throw (
+    codedErrorIn(status, text) ?? (mistake ? new TimbalaError('COMMAND_INVALID', mistake) : notReached(node, failure))
+  );
 }

@@ -41,6 +41,7 @@ test('a delete shows what would go, and needs a yes', async () => {
   );
   assert.match(await run(`${line} --dry-run --yes`), /Nothing was deleted/);
   await assert.rejects(run(`timbala delete '{job=~".*"}' --yes`), /non-empty matcher/);
+  await assert.rejects(run(`timbala delete 'up{job=db}' --yes`), /COMMAND_INVALID: [^;]*parse error(?!.*--http-addr)/);
   assert.match(await run('timbala delete absent --yes'), /No series matches/);
   assert.deepEqual(await valuesOf('up{job="staging"}'), [1, 1, 0]);
   await run(`${line} --yes`);
