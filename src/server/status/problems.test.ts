@@ -100,9 +100,9 @@ test('a healthy node has no problems, and each problem has a remedy', () => {
   }
 });
 
-test('an event of the cluster is a problem unless it only tells of work', () => {
+test('an event of the cluster is one problem, unless it only tells of work', () => {
   const down = { level: 'error', what: 'c does not respond.', remedy: 'Start it.' } as const;
-  assert.deepEqual(eventProblems([{ level: 'info', what: 'Nodes compare their copies.' }, down]), [down]);
+  assert.deepEqual(eventProblems([{ level: 'info', what: 'Nodes compare their copies.' }, down, down]), [down]);
 });
 
 test('errors come before warnings', () => {

@@ -36,7 +36,7 @@ export function describeCall({ endpoint, params }: AskedQuery): string {
   if (endpoint === 'query') return 'instant query';
   if (endpoint === 'label_values') return `values of the label ${params.name ?? ''}`;
   if (endpoint === 'labels') return 'label names';
-  if (endpoint !== 'query_range') return endpoint;
+  if (endpoint !== 'query_range') return endpoint.replaceAll('_', ' ');
   const rangeS = rangeOf(params);
   const stepS = parseDuration(params.step ?? '');
   const step = stepS === undefined ? '' : `, step ${formatDuration(stepS)}`;
