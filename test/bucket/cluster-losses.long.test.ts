@@ -130,8 +130,10 @@ test('a node keeps what it hands over while the owners cannot read their copies'
 
 test('giving up needs all members, ends the warnings, and keeps what one of them can read', async (t) => {
   const site = await BucketSite.filled(t, { nodesCount: 3 });
+  // The members would otherwise repair each other from what the backup has left in their caches.
+  await site.restart();
+  await site.around.wait(10_000);
   site.take(site.ofWindow(middleMs));
-  // The others do not fetch from a member that is away.
   const store = (await site.storage(site.node(0))).bucket?.store ?? '?';
   await site.node(2).stop();
   const isOfOldest = site.ofWindow(oldestMs);

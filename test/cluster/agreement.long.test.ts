@@ -148,8 +148,10 @@ test('members that were killed in turn have different gaps, and the results stay
     await member?.kill();
     await site.write(scraped([minute]));
     if (index === 0) await compareRandomly();
-    await member?.spawn();
-    await member?.ready();
+    // A coordinator that lived on would send the member what it has missed.
+    await site.cluster.nodes[0]?.kill();
+    await Promise.all([member?.spawn(), site.cluster.nodes[0]?.spawn()]);
+    await Promise.all([member?.ready(), site.cluster.nodes[0]?.ready()]);
     await site.write(scraped([minute + 1]));
   }
   await site.write(scraped([42, 43, 44]));

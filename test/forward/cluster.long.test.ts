@@ -43,14 +43,15 @@ async function startReceivers(t: Ending, folder: string): Promise<Map<string, st
   return new Map(Object.entries(servers).map(([name, { url }]) => [name, url]));
 }
 
-/** Each as its time, its target and its labels' count. Values may differ if two members have made a scrape. */
-async function samplesAt(url: string, untilMs: number): Promise<Set<string>> {
+/** Each as its time, its target and its labels' count, with those that forwarding adds. Values may differ if two members have made a scrape. */
+async function samplesAt(url: string, untilMs: number, added = {}): Promise<Set<string>> {
   type Found = { result: { metric: Record<string, string>; values: [number, string][] }[] };
   const { result } = await dataAt<Found>(url, `query?query=m[1h]&time=${untilMs / secondMs}`);
   return new Set(
     result.flatMap(({ metric, values }) =>
       values.map(
-        ([seconds]) => `${Math.round(seconds * secondMs)} ${metric['instance']} ${Object.keys(metric).length}`,
+        ([seconds]) =>
+          `${Math.round(seconds * secondMs)} ${metric['instance']} ${Object.keys({ ...metric, ...added }).length}`,
       ),
     ),
   );
@@ -109,7 +110,7 @@ test('through stops, crashes, double scrapes and backlogs, each missing sample l
     });
     const untilMs = Date.now();
     await sleep(intervalMs);
-    const stored = await samplesAt(first.url, untilMs);
+    const stored = await samplesAt(first.url, untilMs, { site: 'north' });
     const lacks = await eventually(async () => {
       await fetch(`${receivers.get('victoria')}/internal/force_flush`);
       const counts: Record<string, number> = {};

@@ -188,7 +188,7 @@ test('a missing role names its line; the user of a tenant is sent to an operator
   for (const action of ['status', 'decommission', 'recommission', 'remove'] as const) {
     await assert.rejects(
       runClusterCommand({ kind: 'cluster', action, node: 'a:1', httpAddress: node.url, isForced: false }),
-      /401 LOG_IN_NEEDED.*to log in, set TIMBALA_HTTP_ADDR=http:\/\/NAME:PASSWORD@127\.0\.0\.1:/,
+      /401 LOG_IN_NEEDED.*to log in, give --key-file; or set TIMBALA_HTTP_ADDR=http:\/\/NAME:PASSWORD@127\.0\.0\.1:/,
     );
   }
 });
