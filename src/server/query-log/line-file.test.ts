@@ -3,6 +3,8 @@ import { test } from 'node:test';
 import { SystemClock } from '../../node/index.ts';
 import { LineFile } from './line-file.ts';
 
+const lineOf = (text: string) => ({ length: text.length, text: () => text });
+
 function fileWith(write: (bytes: Uint8Array) => Promise<number>) {
   const lost = { count: 0 };
   const openAppended = async () => ({ write, close: async () => {} });
@@ -21,10 +23,10 @@ test('a disk that fills within a line loses that line and the next, and later on
     return taken.length;
   });
   await file.reopen('log');
-  for (const line of ['one', 'two', 'three']) file.add(line);
+  for (const line of ['one', 'two', 'three']) file.add(lineOf(line));
   await file.reopen('log');
   room = 100;
-  file.add('four');
+  file.add(lineOf('four'));
   await file.reopen(undefined);
   assert.deepEqual([text, lost.count], ['one\ntw\nfour\n', 2]);
 });
@@ -33,9 +35,9 @@ test('a disk that hangs gets one write, and what exceeds the memory is counted',
   let writesCount = 0;
   const { file, lost } = fileWith(() => (writesCount++, new Promise(() => {})));
   await file.reopen('log');
-  file.add('first');
+  file.add(lineOf('first'));
   void file.reopen('log');
-  for (let i = 0; i < 20; i++) file.add('x'.repeat(2 ** 20));
+  for (let i = 0; i < 20; i++) file.add(lineOf('x'.repeat(2 ** 20)));
   void file.reopen('log');
   assert.deepEqual([writesCount, lost.count, file.isFailing], [1, 12, true]);
 });

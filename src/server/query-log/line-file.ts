@@ -8,6 +8,14 @@ const collectMs = 200;
 const waitingLengthMax = 8 * mib;
 const newline = 0x0a;
 
+/** Its text is made together with those of its neighbours. After each query, that code would be cold, and take several times as long. */
+export interface WaitingLine {
+  /** An estimate, which bounds the memory. */
+  readonly length: number;
+  /** It has no line break. */
+  text(): string;
+}
+
 export interface LineFilePorts {
   readonly clock: Clock;
   readonly openAppended: OpenAppendedFile;
@@ -23,7 +31,7 @@ export class LineFile {
   #file: AppendedFile | undefined;
   /** Set while the file is to be opened again. */
   #next: { readonly path: string | undefined } | undefined;
-  #waiting: string[] = [];
+  #waiting: WaitingLine[] = [];
   #waitingLength = 0;
   #timer: Timer | undefined;
   #working: Promise<void> | undefined;
@@ -34,8 +42,7 @@ export class LineFile {
     this.#ports = ports;
   }
 
-  /** `line` has no line break. */
-  add(line: string): void {
+  add(line: WaitingLine): void {
     if (this.#waitingLength >= waitingLengthMax)
       return this.#lose(1, 'the file takes lines more slowly than they come');
     this.#waiting.push(line);
@@ -63,7 +70,7 @@ export class LineFile {
   async #turn(): Promise<void> {
     const [next, lines] = [this.#next, this.#waiting];
     [this.#next, this.#waiting, this.#waitingLength] = [undefined, [], 0];
-    if (lines.length > 0) await this.#write(lines);
+    if (lines.length > 0) await this.#write(lines.map((line) => line.text()));
     if (!next) return;
     await this.#file?.close().catch(reportIfBug);
     [this.#path, this.#file] = [next.path, undefined];

@@ -5,8 +5,11 @@ import { tenantsText } from '../../model/index.ts';
 import type { HttpRequest } from '../../ports/index.ts';
 import { parseDurationParameter, parseTimestampMs } from '../../promql/numbers/index.ts';
 import type { TypedQuery } from '../query/typed-query.ts';
+import type { WaitingLine } from './line-file.ts';
 
 const headerLengthMax = 200;
+/** Of a line without its parameters and its error. */
+const usualLength = 1000;
 
 /** What came of a read. */
 export interface LoggedOutcome {
@@ -27,7 +30,7 @@ export interface LoggedRequest {
 
 const isoText = (timeMs: number): string => new Date(timeMs).toJSON() ?? String(timeMs);
 
-function lineOf(
+function textOf(
   params: object,
   { endedMs, queuedMs, evaluationMs, stats, error }: LoggedOutcome,
   origin: object,
@@ -45,10 +48,22 @@ function lineOf(
   });
 }
 
-export function requestLine(asked: LoggedRequest, outcome: LoggedOutcome): string {
-  const { request } = asked;
+const lengthOf = (texts: readonly string[], { error }: LoggedOutcome): number =>
+  texts.reduce((sum, { length }) => sum + length, usualLength + (error?.message.length ?? 0));
+
+/** The result does not keep the request alive. */
+export function requestLine(asked: LoggedRequest, outcome: LoggedOutcome): WaitingLine {
+  const { endpoint, parameterTexts, receivedMs } = asked;
+  const origin = originOf(asked.request);
+  return {
+    length: lengthOf(parameterTexts, outcome),
+    text: () => textOf(paramsOf({ endpoint, parameterTexts, receivedMs }), outcome, origin),
+  };
+}
+
+function originOf(request: HttpRequest): object {
   const header = (name: string): string | undefined => request.header(name)?.slice(0, headerLengthMax);
-  return lineOf(paramsOf(asked), outcome, {
+  return {
     httpRequest: {
       clientIP: request.clientAddress,
       method: request.method,
@@ -61,12 +76,13 @@ export function requestLine(asked: LoggedRequest, outcome: LoggedOutcome): strin
     dashboard: header('x-dashboard-uid'),
     panel: header('x-panel-id'),
     grafanaUser: header('x-grafana-user'),
-  });
+  };
 }
 
-export function ruleLine({ text, timeMs, ruleGroup }: TypedQuery, tenant: string, outcome: LoggedOutcome): string {
+export function ruleLine({ text, timeMs, ruleGroup }: TypedQuery, tenant: string, outcome: LoggedOutcome): WaitingLine {
   const time = isoText(timeMs);
-  return lineOf({ end: time, query: text, start: time, step: 0 }, outcome, { ruleGroup, tenant });
+  const params = { end: time, query: text, start: time, step: 0 };
+  return { length: lengthOf([text], outcome), text: () => textOf(params, outcome, { ruleGroup, tenant }) };
 }
 
 /** The request is refused for a value that can't be parsed, and the line's error says so. */
@@ -79,7 +95,7 @@ function orUndefined<Value>(parse: () => Value): Value | undefined {
 }
 
 /** No text is cut, because a client could otherwise hide what it reads behind a comment. */
-function paramsOf({ endpoint, parameterTexts, receivedMs }: LoggedRequest): object {
+function paramsOf({ endpoint, parameterTexts, receivedMs }: Omit<LoggedRequest, 'request'>): object {
   const parameters = orUndefined(() => new Parameters(...parameterTexts)) ?? new Parameters();
   const timesOf = (name: string): number[] =>
     parameters.all(name).flatMap((text) => (text === '' ? [] : (orUndefined(() => parseTimestampMs(text)) ?? [])));

@@ -15,7 +15,7 @@ import { type MetricFamily, single } from '../metrics/registry.ts';
 import type { ReadObserver } from '../query/pool.ts';
 import type { TypedQuery, TypedResult } from '../query/typed-query.ts';
 import type { WatchedQuery } from '../query/watched-queries.ts';
-import { LineFile } from './line-file.ts';
+import { LineFile, type WaitingLine } from './line-file.ts';
 import { type LoggedOutcome, requestLine, ruleLine } from './lines.ts';
 
 /** A reload and a stop wait this long for the disk. */
@@ -135,7 +135,7 @@ export class QueryLog implements NodeFeature<string | undefined>, ReadObserver {
     };
   }
 
-  #add(line: string): void {
+  #add(line: WaitingLine): void {
     if (this.#path !== undefined) this.#file.add(line);
   }
 
