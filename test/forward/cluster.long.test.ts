@@ -43,7 +43,7 @@ async function startReceivers(t: Ending, folder: string): Promise<Map<string, st
   return new Map(Object.entries(servers).map(([name, { url }]) => [name, url]));
 }
 
-/** Each as its time, its target and its labels' count, with those that forwarding adds. Values may differ if two members have made a scrape. */
+/** Each as its time, its target and the count of its labels with `added`. Values may differ if two members have made a scrape. */
 async function samplesAt(url: string, untilMs: number, added = {}): Promise<Set<string>> {
   type Found = { result: { metric: Record<string, string>; values: [number, string][] }[] };
   const { result } = await dataAt<Found>(url, `query?query=m[1h]&time=${untilMs / secondMs}`);
