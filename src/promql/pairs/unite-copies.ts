@@ -61,6 +61,7 @@ export class CopiesReader {
     this.#admit = admit;
     this.#picked = new SampleBuffer(256, admit);
     this.#scratch = new SampleBuffer(256, admit);
+    // These two never reach an operator, and searching for their keys would take a tenth of a panel.
     this.#picked.wantsKey = this.#scratch.wantsKey = false;
   }
 

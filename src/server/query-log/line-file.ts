@@ -8,7 +8,7 @@ const collectMs = 200;
 const waitingLengthMax = 8 * mib;
 const newline = 0x0a;
 
-/** Its text is made together with those of its neighbours. After each query, that code would be cold, and take several times as long. */
+/** The texts of waiting lines are made in one loop, which keeps that work out of the handling of each request. */
 export interface WaitingLine {
   /** An estimate, which bounds the memory. */
   readonly length: number;
