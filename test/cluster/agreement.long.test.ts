@@ -177,6 +177,16 @@ test('late samples, a delete and a new member change nothing', async () => {
   await compareRandomly();
 });
 
+test('ten years of a few series take a few reads', async () => {
+  const days = Array.from({ length: 365 }, (_, index) => (-10 * (365 - index) * dayMs) / minuteMs);
+  await site.write(scraped(days, 5).slice(0, 5), 'shop');
+  for (const query of ['sum(max_over_time(plain_total{pod=~"."}[5d]))', 'last_over_time(plain_total{pod=~"."}[5d])']) {
+    const counted = await site.counted(() => compare({ query, start: at(days[0] ?? 0), end: at(0), step: '4d' }));
+    assert.ok(counted('plans') - counted('stale') < 30, `${counted('plans')} reads for ${query}`);
+  }
+});
+
+// The rule goes on reading, so the tests that count reads come before it.
 test('a rule is aggregated by the owners, and records what a single node answers', async () => {
   const expr = 'sum(sum_over_time(plain_total[25m]))';
   const body = JSON.stringify({
@@ -194,15 +204,6 @@ test('a rule is aggregated by the owners, and records what a single node answers
   assert.ok(counted('agreements') >= 2);
   for (const sample of await recorded())
     assert.deepEqual(sample, (await ask(site.single.url, { query: expr, time: `${sample[0]}` })).data.result[0]?.value);
-});
-
-test('ten years of a few series take a few reads', async () => {
-  const days = Array.from({ length: 365 }, (_, index) => (-10 * (365 - index) * dayMs) / minuteMs);
-  await site.write(scraped(days, 5).slice(0, 5), 'shop');
-  for (const query of ['sum(max_over_time(plain_total{pod=~"."}[5d]))', 'last_over_time(plain_total{pod=~"."}[5d])']) {
-    const counted = await site.counted(() => compare({ query, start: at(days[0] ?? 0), end: at(0), step: '4d' }));
-    assert.ok(counted('plans') - counted('stale') < 30, `${counted('plans')} reads for ${query}`);
-  }
 });
 
 test('an explanation names the member that has failed', async () => {
