@@ -1,5 +1,5 @@
 // The messages between the main thread and the scrape worker.
-import type { Problem, TargetQuestion } from '../../api/index.ts';
+import type { Problem, TargetQuestion, TargetReport } from '../../api/index.ts';
 import type { ClusterView } from '../../scrape/index.ts';
 import type { ScrapeJob } from '../../scrape/settings/index.ts';
 import type { ForwardIntake } from '../forward/index.ts';
@@ -29,8 +29,7 @@ export type ScrapeHandlers = {
     readonly forwardedTenants: readonly string[];
   }) => Promise<void>;
   readonly hear: (message: { readonly from: string; readonly notes: string }) => void;
-  /** A TargetReport as JSON. */
-  readonly report: (question: TargetQuestion) => Promise<string>;
+  readonly report: (question: TargetQuestion) => Promise<TargetReport>;
   readonly metrics: () => MetricFamily[];
   readonly problems: () => Problem[];
   /** The names of the jobs with a target that other members could scrape too. */

@@ -29,7 +29,7 @@ export async function startScrapeRole({ ports, channel, start }: RoleContext): P
       return scraper.follow(all, externalLabels);
     },
     hear: ({ from, notes }) => scraper.hear(from, notes),
-    report: async (question) => JSON.stringify(await answerQuestion(scraper, question)),
+    report: (question) => answerQuestion(scraper, question),
     metrics: () => scrapeFamilies(scraper),
     problems: () => scraper.watch.problems(),
     sharedJobs: () =>
