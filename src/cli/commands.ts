@@ -25,6 +25,7 @@ import { checkObjectOptions } from './object-options.ts';
 import { parseReportCommand } from './report-arguments.ts';
 import { parseRuleCommand } from './rule-arguments.ts';
 
+export const packageFile = new URL('../../package.json', import.meta.url);
 export const kernelDirectory = new URL('../../build/kernels/', import.meta.url);
 
 /** Resolves with the line that is typed. Ctrl-C and Ctrl-D give an empty one. */
