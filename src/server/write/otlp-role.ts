@@ -4,7 +4,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import type { OtlpBody, TextBody, TranslatedWrites, WriteBody } from '../../api/index.ts';
-import { hasCode, mib, nothingStored, RpcPeer, TimbalaError } from '../../base/index.ts';
+import { hasCode, kib, mib, nothingStored, RpcPeer, TimbalaError } from '../../base/index.ts';
 import { scrapeKeyBytes } from '../../wasm/index.ts';
 import { LabelCache, protobufOfJson, translateOtlp } from '../../wire/otlp/index.ts';
 import type { OtlpSettings, WriteVersion } from '../../wire/index.ts';
@@ -60,9 +60,12 @@ export async function startOtlpRole({ start, channel, ports }: RoleContext): Pro
   void new RpcPeer(channel, { translate } satisfies OtlpHandlers);
 }
 
+/** Most requests fit into one chunk, which halves the time of decompressing them. */
+const gunzipChunkBytes = 256 * kib;
+
 function decompress(body: Uint8Array, bytesMax: number): Uint8Array {
   try {
-    return gunzipSync(body, { maxOutputLength: bytesMax });
+    return gunzipSync(body, { maxOutputLength: bytesMax, chunkSize: gunzipChunkBytes });
   } catch (cause) {
     if (hasCode(cause, 'ERR_BUFFER_TOO_LARGE')) throw tooLarge(bytesMax);
     throw new TimbalaError(
