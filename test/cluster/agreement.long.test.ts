@@ -180,6 +180,10 @@ test('late samples, a delete and a new member change nothing', async () => {
 test('ten years of a few series take a few reads', async () => {
   const days = Array.from({ length: 365 }, (_, index) => (-10 * (365 - index) * dayMs) / minuteMs);
   await site.write(scraped(days, 5).slice(0, 5), 'shop');
+  // Two owners acknowledge a write. Until the third has it too, a query also reads the copies that differ.
+  const areCopiesEqual = async (): Promise<boolean> =>
+    !(await waysOf('sum(count_over_time(plain_total[11y] offset 1d))')).join().includes('samples');
+  await until(areCopiesEqual, 'all owners have the ten years');
   for (const query of ['sum(max_over_time(plain_total{pod=~"."}[5d]))', 'last_over_time(plain_total{pod=~"."}[5d])']) {
     const counted = await site.counted(() => compare({ query, start: at(days[0] ?? 0), end: at(0), step: '4d' }));
     assert.ok(counted('plans') - counted('stale') < 30, `${counted('plans')} reads for ${query}`);
