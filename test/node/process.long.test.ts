@@ -121,7 +121,11 @@ test('a node that npm has started ends in order when npm is ended', async () => 
 });
 
 test('a node that an older Node has launched ends in order when that is killed', async () => {
-  const asOlder = `--import=data:text/javascript,Object.defineProperty(process.versions,'node',{value:'20.0.0'});delete%20process.execve`;
+  // Under its own path, the pinned Node would run the node itself, whatever version it reports.
+  const disguise = `Object.defineProperty(process.versions, 'node', { value: '20.0.0' });
+    process.execPath = 'older-node';
+    delete process.execve;`;
+  const asOlder = `--import=data:text/javascript,${encodeURIComponent(disguise)}`;
   const { child, exit, lines } = await start(newDirectory(), [process.execPath, asOlder, program]);
   child.kill('SIGKILL');
   await exit;
