@@ -141,7 +141,7 @@ test('an empty result says why, and Metrics offers a longer range', async (t) =>
   await page.getByText('A longer range may show some').waitFor();
   await site.takeScreenshots('metric-ended');
   await page.getByLabel('Range').selectOption('6h');
-  await page.getByRole('button', { name: 'batch' }).click();
+  await page.getByRole('button', { name: /^batch/ }).click();
   assert.match(page.url(), /range=6h&label\.job=batch$/);
   await page.reload();
   await page.locator('.legend li').waitFor();
