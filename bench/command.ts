@@ -1,7 +1,7 @@
 // Runs a command of `timbala` as a process of its own, and measures all of it, with its start.
 import { execFile } from 'node:child_process';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { programOf } from '../test/support/servers.ts';
 import { memoryUsage, processTree } from '../test/support/usage.ts';
 
 const lookEveryMs = 20;
@@ -15,7 +15,7 @@ export interface CommandCost {
 
 /** Rejects if the command fails. */
 export async function runCommand(checkout: string, words: readonly string[]): Promise<CommandCost> {
-  const command = [process.execPath, join(checkout, 'scripts', 'timbala.mjs'), ...words];
+  const command = [...programOf(checkout), ...words];
   const running = promisify(execFile)('bash', ['-c', '"$@" >&2 && times', 'bash', ...command]);
   let peakBytes = 0;
   const timer = setInterval(() => {

@@ -12,7 +12,7 @@ import { present, secondMs } from '../../src/base/index.ts';
 import { until } from '../fixtures/server/node.ts';
 import { lastReleaseVersion, release } from '../support/last-release.ts';
 import { ServerProcess } from '../support/processes.ts';
-import { findPrometheus, repositoryRoot, startPrometheus } from '../support/servers.ts';
+import { findPrometheus, programOf, repositoryRoot, startPrometheus } from '../support/servers.ts';
 import type { Machine, MachineRoom } from './machines.ts';
 
 type Variables = Readonly<Record<string, string>>;
@@ -73,8 +73,7 @@ class Site {
   async #start(index: number, program: string, variables: Variables): Promise<void> {
     const [command = '', ...commandArguments] = [
       ...present(this.#machines[index], 'a machine').prefix,
-      process.execPath,
-      join(program, 'scripts', 'timbala.mjs'),
+      ...programOf(program),
       `--data-directory=${this.file(`data-${index}`)}`,
       `--peers=${this.#machines.map(({ address }) => address).join()}`,
     ];

@@ -10,7 +10,7 @@ import type { ClusterStatus } from '../../src/cluster/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { nextLanesOption } from '../support/lanes.ts';
 import { type LaunchOptions, ServerProcess } from '../support/processes.ts';
-import { openToAll, repositoryRoot } from '../support/servers.ts';
+import { openToAll, programOf, repositoryRoot } from '../support/servers.ts';
 import type { Journal } from './journal.ts';
 import type { Cut, Machine, MachineRoom } from './machines.ts';
 
@@ -85,8 +85,7 @@ export class FleetNode {
   #launch(): LaunchOptions {
     const { address, prefix, directory } = this.machine;
     const node = [
-      process.execPath,
-      join(this.program, 'scripts', 'timbala.mjs'),
+      ...programOf(this.program),
       `--data-directory=${this.dataDirectory}`,
       `--http-bind-addr=${address}:${httpPort}`,
       `--gossip-bind-addr=${address}:${gossipPort}`,

@@ -1,14 +1,13 @@
 // Steps for clusters whose members run different releases.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { body, histogramSample, labelsOf } from '../crash/world.ts';
 import { countingHistograms } from '../fixtures/model/histograms.ts';
 import { until } from '../fixtures/server/node.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
-import { repositoryRoot } from '../support/servers.ts';
+import { programOf, repositoryRoot } from '../support/servers.ts';
 import type { Fault } from './faults.ts';
 import type { FleetNode } from './fleet.ts';
 
@@ -52,10 +51,8 @@ export const histogramsWritten = step('every member takes histograms', async ({ 
 
 /** The command of one node's release asks another node. */
 async function timbala(of: FleetNode, ...words: string[]): Promise<string> {
-  const { stdout, stderr } = await promisify(execFile)(process.execPath, [
-    join(of.program, 'scripts', 'timbala.mjs'),
-    ...words,
-  ]);
+  const [node, script] = programOf(of.program);
+  const { stdout, stderr } = await promisify(execFile)(node, [script, ...words]);
   return stdout + stderr;
 }
 

@@ -2,7 +2,7 @@
 // is found.
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { parseDuration } from '../../src/promql/numbers/index.ts';
@@ -11,7 +11,7 @@ import { withoutRecording } from '../operator/support.ts';
 import { withEnding } from '../scrape/support.ts';
 import { release, type ReleaseVersion } from '../support/last-release.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
-import { repositoryRoot } from '../support/servers.ts';
+import { programOf, repositoryRoot } from '../support/servers.ts';
 import { alertmanagerProgram } from './alertmanager.ts';
 import type { Setting } from './day.ts';
 import { Findings } from './findings.ts';
@@ -81,7 +81,8 @@ async function runSeeds(): Promise<number> {
   }
   const checkout = existsSync(values.program) ? resolve(values.program) : release(values.program as ReleaseVersion);
   // A checkout builds itself at its first start, which would say so in the log of a node.
-  execFileSync(process.execPath, [join(checkout, 'scripts', 'timbala.mjs'), '--version']);
+  const [node, script] = programOf(checkout);
+  execFileSync(node, [script, '--version']);
   const left = Array.from({ length: seedsCount }, (_, index) => firstSeed + index);
   const failed: number[] = [];
   const work = async (): Promise<void> => {

@@ -1,9 +1,9 @@
 // Earlier releases as programs beside this one. They are taken from this repository's own history, so that
 // they can run in one cluster with the checkout, and on its directories.
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { repositoryRoot } from './servers.ts';
+import { programOf, repositoryRoot } from './servers.ts';
 
 /** Commits, because a clone may lack the tags. Each release adds a line, and removes what no test needs (docs/releasing.md). */
 const releaseCommits = {
@@ -43,19 +43,19 @@ export const fileOfRelease = (version: ReleaseVersion, path: string): string =>
   run('git', ['show', `${releaseCommits[version]}:${path}`], repositoryRoot).toString();
 
 /** A release does not know KERNEL_CACHE, but takes kernels that are newer than its sources. */
-function buildKernels(version: ReleaseVersion, directory: string): void {
+function buildKernels(version: ReleaseVersion, directory: string, node: string): void {
   const cache = process.env['KERNEL_CACHE'];
   const [cached, built] = [cache && join(cache, `release-${version}`), join(directory, 'build', 'kernels')];
   if (cached && existsSync(cached)) cpSync(cached, built, { recursive: true });
-  run(process.execPath, ['scripts/build-kernels.mjs'], directory);
+  run(node, ['scripts/build-kernels.mjs'], directory);
   if (!cached || existsSync(cached)) return;
   cpSync(built, `${cached}.${process.pid}`, { recursive: true });
   renameSync(`${cached}.${process.pid}`, cached);
 }
 
 /**
- * The directory of a release, ready to run with the packages of this checkout. The first call makes it below `build/`. If the history
- * is missing, it throws and says what to do.
+ * The directory of a release, ready to run with the Node and the packages of its own lock file. The first call makes it below `build/`.
+ * If the history is missing, it throws and says what to do.
  */
 export function release(version: ReleaseVersion): string {
   const directory = join(repositoryRoot, 'build', `release-${releaseCommits[version].slice(0, 12)}`);
@@ -63,11 +63,12 @@ export function release(version: ReleaseVersion): string {
   mkdirSync(join(repositoryRoot, 'build'), { recursive: true });
   const unfinished = mkdtempSync(`${directory}-`);
   unpackRelease(version, unfinished);
-  symlinkSync(join(repositoryRoot, 'node_modules'), join(unfinished, 'node_modules'));
-  buildKernels(version, unfinished);
+  run('npm', ['ci', `--prefix=${unfinished}`, '--omit=dev', '--ignore-scripts', '--prefer-offline'], unfinished);
+  const [node] = programOf(unfinished);
+  buildKernels(version, unfinished, node);
   // Otherwise nodes that start at the same time would all build it.
   for (const script of ['scripts/build-interface.mjs', 'scripts/build-program.mjs']) {
-    if (existsSync(join(unfinished, script))) run(process.execPath, [script], unfinished);
+    if (existsSync(join(unfinished, script))) run(node, [script], unfinished);
   }
   try {
     renameSync(unfinished, directory);

@@ -60,13 +60,20 @@ async function launchOptions(
   };
 }
 
+/** The words that start the program of a checkout. Another checkout runs on the Node that it pins, as it does for its users. */
+export function programOf(checkout: string): [node: string, script: string] {
+  const pinned = join(checkout, 'node_modules', `node-${process.platform}-${process.arch}`, 'bin', 'node');
+  return [checkout === repositoryRoot ? process.execPath : pinned, join(checkout, 'scripts', 'timbala.mjs')];
+}
+
 /** `checkout`: this repository, or another checkout of it, such as one of an earlier version. */
 export function timbalaLaunch(options: ServerOptions, checkout = repositoryRoot): Promise<LaunchOptions> {
+  const [command, script] = programOf(checkout);
   return launchOptions(options, (address, dataDirectory) => ({
     name: 'timbala',
-    command: process.execPath,
+    command,
     commandArguments: [
-      join(checkout, 'scripts', 'timbala.mjs'),
+      script,
       '--data-directory',
       dataDirectory,
       '--http-bind-addr',

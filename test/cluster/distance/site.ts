@@ -8,7 +8,7 @@ import { hourMs, minuteMs, present, secondMs } from '../../../src/base/index.ts'
 import type { ClusterStatus } from '../../../src/cluster/index.ts';
 import { until, writeHeaders } from '../../fixtures/server/node.ts';
 import { ServerProcess } from '../../support/processes.ts';
-import { openToAll } from '../../support/servers.ts';
+import { openToAll, programOf } from '../../support/servers.ts';
 import { type MatrixEntry, PrometheusApi } from '../../support/prometheus-api.ts';
 import { AgedClock } from '../aged-clock.ts';
 import type { SlowLink } from './links.ts';
@@ -71,8 +71,7 @@ export class DistantSite {
       const directory = join(machine.directory, name);
       const [command = '', ...commandArguments] = [
         ...machine.prefix,
-        process.execPath,
-        join(checkout, 'scripts', 'timbala.mjs'),
+        ...programOf(checkout),
         `--data-directory=${directory}`,
         `--http-bind-addr=${machine.address}:${httpPort}`,
         `--gossip-bind-addr=${address}:${gossipPort}`,
