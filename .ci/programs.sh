@@ -88,7 +88,6 @@ install_for_full() {
   install_from_pypi moto_server 'moto[server]==5.2.1'
 
   # The comparisons want a Prometheus of today, which the distribution does not have.
-  # Its version is behind that of the scripts, because 3.17 needs Go 1.26.10.
   compile_peer prometheus v0.316.0 github.com/prometheus/prometheus/cmd prometheus promtool
   compile_peer victoriametrics v1.151.0 github.com/VictoriaMetrics/VictoriaMetrics/app vmagent victoria-metrics
 }
@@ -120,5 +119,5 @@ install_slow_links() {
 # The executable for ARM64 needs that processor's C and C++ libraries, too.
 install_emulator() {
   install_from_debian qemu-aarch64 qemu-user
-  install_from_debian /usr/aarch64-linux-gnu/lib/ld-linux-aarch64.so.1 libc6-arm64-cross libstdc++6-arm64-cross
+  install_from_debian /usr/aarch64-linux-gnu/lib/libatomic.so.1 libc6-arm64-cross libstdc++6-arm64-cross libatomic1-arm64-cross
 }

@@ -4,7 +4,12 @@
 // takes meanwhile. `ws` is measured where it is installed. Results and choice: docs/decisions/0010-peer-transport.md.
 import { type ChildProcess, fork } from 'node:child_process';
 import { createServer as createHttpServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { type ClientHttp2Session, connect as connectHttp2, createServer as createHttp2Server } from 'node:http2';
+import {
+  type ClientHttp2Session,
+  connect as connectHttp2,
+  createServer as createHttp2Server,
+  type ServerHttp2Stream,
+} from 'node:http2';
 import { connect as connectTcp, createServer as createTcpServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { crc32 } from 'node:zlib';
@@ -111,7 +116,7 @@ const http2Stream: Transport = {
     new Promise((resolve) => {
       const server = createHttp2Server({ settings: { initialWindowSize: 4 << 20 } });
       server.on('session', (session) => session.setLocalWindowSize(16 << 20));
-      server.on('stream', (stream) => {
+      server.on('stream', (stream: ServerHttp2Stream) => {
         stream.respond({ ':status': 200 });
         stream.on('error', () => {});
         readFrames(stream, true, () => send(stream, ack, true));
@@ -140,7 +145,7 @@ const http2: Transport = {
     new Promise((resolve) => {
       const server = createHttp2Server({ settings: { initialWindowSize: 4 << 20, maxConcurrentStreams: 1_000 } });
       server.on('session', (session) => session.setLocalWindowSize(16 << 20));
-      server.on('stream', (stream) => {
+      server.on('stream', (stream: ServerHttp2Stream) => {
         stream.on('data', () => {});
         stream.on('error', () => {});
         stream.on('end', () => {

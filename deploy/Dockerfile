@@ -1,13 +1,13 @@
 # The image of a node. Build it from the root of the repository: docker build -f deploy/Dockerfile -t timbala .
 
-FROM node:24-bookworm-slim AS build
+FROM node:26-slim AS build
 WORKDIR /source
 COPY . .
 RUN npm ci
 # What the program needs to run, in the versions of the lock file: no compilers, and no second Node.
 RUN npm ci --omit=dev --omit=optional --workspaces=false --ignore-scripts
 
-FROM node:24-bookworm-slim
+FROM node:26-slim
 WORKDIR /opt/timbala
 COPY --from=build /source/package.json ./
 COPY --from=build /source/build/kernels ./build/kernels

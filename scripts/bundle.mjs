@@ -38,7 +38,7 @@ const common = {
   splitting: true,
   format: 'esm',
   platform: 'node',
-  target: 'node24',
+  target: 'node26',
   minifySyntax: true,
   minifyWhitespace: true,
   // Node prints the line of an error that nothing has caught.

@@ -1,6 +1,6 @@
 // The pages of the manual, for the site and for the copy that a node serves. The documents are written to be read in the repository, so
 // their links also lead to folders, and to files outside docs/. A folder becomes a list of its files, and a linked file joins the manual.
-// Paths are those of the repository, with slashes; a "place" is the path of the same thing in the manual. `npm ci` may run it on Node 20.
+// Paths are those of the repository, with slashes; a "place" is the path of the same thing in the manual.
 import fs from 'node:fs';
 import { join, posix } from 'node:path';
 import { root } from './runtime.mjs';

@@ -1,5 +1,5 @@
-// The runtime is Node 24, pinned by the per-platform packages in node_modules. A newer npm puts their `node` first on the
-// PATH of its scripts; a script that begins under another Node starts itself again under the pinned one.
+// The runtime is Node 26, pinned by the per-platform packages in node_modules. A script that begins under another Node starts itself
+// again under the pinned one, so this file must also load under an old Node.
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -7,7 +7,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const nodeMajorMin = 24;
+const nodeMajorMin = 26;
 /** Has the id of the process that has started this one under the pinned Node. */
 const launcherVariable = 'PINNED_NODE_LAUNCHER';
 
@@ -49,6 +49,8 @@ export function installAdvice(system, failure) {
   // The file exists, so what is missing is the loader of glibc.
   if (/ENOENT|Error relocating/.test(failure))
     return `The bundled Node needs glibc, which this system lacks. ${install} from your distribution: on Alpine, \`apk add nodejs\`.`;
+  if (/libatomic/.test(failure))
+    return 'The bundled Node needs libatomic. Install it: `apt install libatomic1`, or `dnf install libatomic`.';
   if (/GLIBC|CXXABI/.test(failure))
     return `The bundled Node needs glibc 2.28 or newer (${failure}). Upgrade the system, or run Timbala in a container.`;
   return `The bundled Node does not start (${failure}). ${install}.`;
@@ -70,7 +72,7 @@ export async function ensureRuntime() {
     );
     process.exit(1);
   }
-  // Node 20 and Windows can't replace a process. There it stays, hands signals on, and ends as the other one does.
+  // On Windows, and in an old Node, a process can't replace itself. There it stays, hands signals on, and ends as the other one does.
   if (process.platform !== 'win32') process.execve?.(node, [node, ...process.argv.slice(1)], process.env);
   const env = { ...process.env, [launcherVariable]: String(process.pid) };
   const child = spawn(node, process.argv.slice(1), { stdio: 'inherit', env });

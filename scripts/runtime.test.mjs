@@ -37,7 +37,7 @@ function launch(t, version, pinned) {
 }
 
 test('an older or newer Node changes to the pinned one', { skip }, (t) => {
-  for (const version of ['20.0.0', '24.0.0', '26.0.0'])
+  for (const version of ['24.0.0', '26.0.0', '28.0.0'])
     assert.match(
       launch(t, version, `#!/bin/sh\nPATH=pinned:$PATH exec '${process.execPath}' "$@"\n`),
       /^0 pinned:\S+node-linux-\w+\/bin:\/bin\n$/,
@@ -48,16 +48,18 @@ test(
   'a Node that is new enough runs in the place of a missing or broken one, and keeps that off the PATH',
   { skip },
   (t) => {
-    for (const pinned of [undefined, withoutLoader]) assert.equal(launch(t, '24.0.0', pinned), '0 /bin\n');
+    for (const pinned of [undefined, withoutLoader]) assert.equal(launch(t, '26.0.0', pinned), '0 /bin\n');
   },
 );
 
 test('an old Node says what to install', { skip }, (t) => {
   const oldGlibc = '#!/bin/sh\necho "version GLIBC_2.28 not found" >&2; exit 1\n';
-  assert.match(launch(t, '20.0.0'), /^1 NODE_TOO_OLD: this is Node 20.0.0.*--include=optional\.\n$/);
-  assert.match(launch(t, '20.0.0', withoutLoader), /^1 NODE_TOO_OLD: .*apk add nodejs/);
-  assert.match(launch(t, '20.0.0', oldGlibc), /^1 NODE_TOO_OLD: .*needs glibc 2.28/);
-  assert.match(launch(t, '20.0.0', '#!/bin/sh\nexit 3\n'), /does not start \(exit status 3\). Install Node 24/);
+  const noLibatomic = '#!/bin/sh\necho "libatomic.so.1: cannot open shared object file" >&2; exit 127\n';
+  assert.match(launch(t, '24.0.0'), /^1 NODE_TOO_OLD: this is Node 24.0.0.*--include=optional\.\n$/);
+  assert.match(launch(t, '24.0.0', withoutLoader), /^1 NODE_TOO_OLD: .*apk add nodejs/);
+  assert.match(launch(t, '24.0.0', oldGlibc), /^1 NODE_TOO_OLD: .*needs glibc 2.28/);
+  assert.match(launch(t, '24.0.0', noLibatomic), /^1 NODE_TOO_OLD: .*apt install libatomic1/);
+  assert.match(launch(t, '24.0.0', '#!/bin/sh\nexit 3\n'), /does not start \(exit status 3\). Install Node 26/);
   assert.match(installAdvice('darwin-arm64'), /--include=optional/);
   assert.match(installAdvice('freebsd-x64'), /No Node is bundled for freebsd-x64/);
 });

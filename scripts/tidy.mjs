@@ -185,6 +185,8 @@ function* fileProblems(file) {
   if (lines.length > limit) yield `TIDY_LENGTH: ${file}: ${lines.length} lines, at most ${limit}`;
   for (const [index, line] of lines.entries()) {
     if (line.length > lineLengthMax) yield `TIDY_LINE: ${file}:${index + 1}: ${line.length} characters`;
+    // A property that nobody awaits fails only after its test has passed, or never.
+    if (/^\s*fc\.assert\(/.test(line)) yield `TIDY_AWAIT: ${file}:${index + 1}: await fc.assert`;
   }
   if (!isTest && !file.endsWith('/index.ts') && !/^(?:\/\/|\/\*\*)/.test(text)) {
     yield `TIDY_HEADER: ${file}: begins without a comment that says what it is for`;

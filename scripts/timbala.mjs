@@ -24,5 +24,5 @@ endWithParent();
 await ensureRuntime();
 const [main, cacheParent] = await prepare();
 process.env.NODE_COMPILE_CACHE ??= join(cacheParent, 'compile-cache');
-module.enableCompileCache?.(process.env.NODE_COMPILE_CACHE);
+module.enableCompileCache(process.env.NODE_COMPILE_CACHE);
 await import(pathToFileURL(main).href);

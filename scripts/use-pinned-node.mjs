@@ -1,5 +1,5 @@
-// For `node --import`: changes to the pinned Node before a script's imports are resolved, because they may need what an older Node
-// lacks. npm 9, which Debian has, does not put the pinned Node on the PATH of scripts.
+// For `node --import`: changes to the pinned Node before a script's imports are resolved, because they may need what another Node
+// lacks. Not every npm puts the pinned Node on the PATH of scripts.
 import { delimiter, dirname } from 'node:path';
 import { ensureRuntime, pinnedNode } from './runtime.mjs';
 

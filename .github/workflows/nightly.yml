@@ -18,6 +18,10 @@ jobs:
         with:
           # The tests of versions take earlier releases from the history.
           fetch-depth: 0
+      - uses: actions/setup-node@v6
+        with: { node-version: 26 }
+      - uses: actions/setup-go@v6
+        with: { go-version: '1.27', cache: false }
       - uses: mamba-org/setup-micromamba@v2
       # What .ci/run compiles: Prometheus, VictoriaMetrics, further senders, the kernels, and the Go programs of tests.
       - uses: actions/cache@v4

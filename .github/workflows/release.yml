@@ -15,6 +15,8 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
+      - uses: actions/setup-node@v6
+        with: { node-version: 26 }
       - run: npm ci
       - run: npm run release
       - uses: actions/upload-artifact@v4

@@ -19,7 +19,7 @@ type SteadyCalls = {
 };
 
 const channelOf = (port: Worker | MessagePort): ConstructorParameters<typeof RpcPeer>[0] => ({
-  post: (message) => port.postMessage(message),
+  post: (message) => port.postMessage(message, []),
   onMessage: (handler) => void port.on('message', handler),
 });
 

@@ -1,30 +1,22 @@
 // The single executable: Node, with launcher.cjs and the program's files injected. It has no snapshot and no compiled code, so any
 // machine can make it for any processor.
 import { createHash } from 'node:crypto';
-import { chmodSync, copyFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { inject } from 'postject';
 import { pinnedNode, root } from '../runtime.mjs';
 import { npmPack, readJson, run } from './tools.mjs';
 
-/** Where Node looks whether something was injected; see its page "Single executable applications". */
-const sentinelFuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
-
-/** What is injected. The assets are the files, each with a slash before its path, and `build`, a name for exactly these files. */
-export function makeBlob(program, { version, scratch }) {
+/** The assets are the program's files, each with a slash before its path, and `build`, a name for exactly these files. */
+export function listAssets(program, { version, scratch }) {
   const files = readdirSync(program, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name));
   const assets = Object.fromEntries(files.sort().map((file) => [`/${relative(program, file)}`, file]));
   const hash = createHash('sha256');
   for (const [key, file] of Object.entries(assets)) hash.update(`${key}\0`).update(readFileSync(file));
-  const [build, config, output] = ['build', 'sea.json', 'sea.blob'].map((name) => join(scratch, name));
+  const build = join(scratch, 'build');
   writeFileSync(build, `${version}-${hash.digest('hex').slice(0, 12)}`);
-  // The path of `main` stays in the executable, so it is relative.
-  const settings = { main: 'launcher.cjs', output, assets: { ...assets, build }, disableExperimentalSEAWarning: true };
-  writeFileSync(config, JSON.stringify(settings));
-  run(pinnedNode(), ['--experimental-sea-config', config], { cwd: import.meta.dirname });
-  return readFileSync(output);
+  return { ...assets, build };
 }
 
 /** `npm ci` installs only this machine's Node. That of another processor is fetched, and must be the one in the lock file. */
@@ -44,8 +36,11 @@ function nodeFor(processor, scratch) {
 }
 
 /** `processor`: as `process.arch` names it. */
-export async function makeExecutable(file, processor, blob, { scratch }) {
-  copyFileSync(nodeFor(processor, scratch), file);
-  chmodSync(file, 0o755);
-  await inject(file, 'NODE_SEA_BLOB', blob, { sentinelFuse });
+export function makeExecutable(output, processor, assets, { scratch }) {
+  const executable = nodeFor(processor, scratch);
+  // The path of `main` stays in the executable, so it is relative.
+  const settings = { main: 'launcher.cjs', executable, output, assets, disableExperimentalSEAWarning: true };
+  const config = join(scratch, 'sea.json');
+  writeFileSync(config, JSON.stringify(settings));
+  run(pinnedNode(), ['--build-sea', config], { cwd: import.meta.dirname });
 }

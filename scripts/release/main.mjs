@@ -7,7 +7,7 @@ import { dirname, join, resolve } from 'node:path';
 import { parse } from 'yaml';
 import { pinnedNode, root } from '../runtime.mjs';
 import { makeDeb } from './deb.mjs';
-import { makeBlob, makeExecutable } from './executable.mjs';
+import { listAssets, makeExecutable } from './executable.mjs';
 import { layOutProgram } from './program.mjs';
 import { npmPack, packFolder, readJson, run } from './tools.mjs';
 
@@ -35,14 +35,14 @@ function changelogSection(version) {
 }
 
 /** Returns a sentence for the notes, on whether the executable was run. */
-async function packForLinux(processor, blob, release) {
+function packForLinux(processor, assets, release) {
   const { version, scratch, output } = release;
   const architecture = architectures[processor];
   const name = `timbala-${version}-linux-${architecture}`;
   console.error(`Making the executable and the .deb for ${architecture}`);
   const contents = join(scratch, name);
   fs.mkdirSync(contents);
-  await makeExecutable(join(contents, 'timbala'), processor, blob, release);
+  makeExecutable(join(contents, 'timbala'), processor, assets, release);
   fs.copyFileSync(join(output, 'licences.txt'), join(contents, 'licences.txt'));
   for (const file of ['timbala.service', 'timbala.schema.json', 'timbala-web.schema.json'])
     fs.copyFileSync(join(root, 'deploy', file), join(contents, file));
@@ -88,10 +88,8 @@ async function makeFiles(release) {
   const program = join(scratch, 'program');
   await layOutProgram(join(output, npmPack(output).filename), program);
   fs.copyFileSync(join(program, 'licences.txt'), join(output, 'licences.txt'));
-  const blob = makeBlob(program, release);
-  for (const processor of processors) {
-    notes.push(await packForLinux(processor, blob, release));
-  }
+  const assets = listAssets(program, release);
+  for (const processor of processors) notes.push(packForLinux(processor, assets, release));
   fs.writeFileSync(join(output, 'notes.md'), `${notes.join('\n\n')}\n`);
   writeChecksums(output);
 }

@@ -16,7 +16,7 @@ async function bundleAwsProviders(folder) {
     outfile: join(folder, 'node_modules', awsProviders, 'index.cjs'),
     bundle: true,
     platform: 'node',
-    target: 'node24',
+    target: 'node26',
     // Node finds the names that a CommonJS file exports only in some spellings; esbuild adds one for a package in ESM.
     mainFields: ['module', 'main'],
     legalComments: 'none',

@@ -78,7 +78,6 @@ const typeByCode: Readonly<Partial<Record<ErrorCode, ErrorType>>> = {
   BUCKET_STORE_UNKNOWN: 'not_found',
   BUCKET_STORE_IN_USE: 'conflict',
   PROFILE_RUNNING: 'conflict',
-  PROFILE_UNSUPPORTED: 'execution',
   SPAN_LOST: 'unavailable',
   RESTORE_DELETES_CHANGED: 'execution',
   RESTORE_UNSETTLED: 'unavailable',

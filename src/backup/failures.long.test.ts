@@ -6,14 +6,14 @@ import { setImmediate as tick } from 'node:timers/promises';
 import { type ObjectOperation, SimObjectStore } from '../../sim/object-store.ts';
 import { testSeeds } from '../../test/support/seeds.ts';
 import { dayMs, SeededRandom, TimbalaError } from '../base/index.ts';
-import { collectBuffersWithHeap } from '../node/index.ts';
+import { setV8Flags } from '../node/index.ts';
 import { findLists, readList } from './list.ts';
 import { pruneBackups } from './prune.ts';
 import { addDigests, noSamples } from './spans.ts';
 import { borderMs, scratch, TestOrigin } from '../../test/fixtures/backup/origin.ts';
 import { verifyBackup } from './verify.ts';
 
-collectBuffersWithHeap();
+setV8Flags(true);
 
 // Hashes from the thread pool would arrive in another turn in every run, and a seed could not be repeated.
 // No mock, because that would keep every call in memory.

@@ -2,7 +2,7 @@
 // nodes are asked by remote read, without the code of the export.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SimDisk } from '../../sim/disk.ts';
 import { hourMs, SeededRandom } from '../base/index.ts';
 import { directorySource } from '../import/index.ts';
@@ -199,7 +199,7 @@ async function checkFormat(
 
 test('each format gives back what it holds of hostile labels and of pairs, and the export counts the rest', async () => {
   await fc.assert(
-    fc.asyncProperty(targets, (given) =>
+    fc.property(targets, (given) =>
       withNode(async (source) => {
         const samplesCount = await fill(source, given);
         const stored = await storedIn(source);

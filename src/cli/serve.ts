@@ -6,11 +6,9 @@ import { SocketHttp } from '../node/http/index.ts';
 import {
   bugTally,
   certificates,
-  collectBuffersWithHeap,
   collectStartGarbage,
+  hasV8Flags,
   hostName,
-  keepCodeAtRest,
-  runtimeLosses,
   loadKernels,
   logBugs,
   memoryBytes,
@@ -32,6 +30,7 @@ import {
   readFolder,
   readGossipKeys,
   settingChecks,
+  setV8Flags,
   SystemClock,
   SystemRandom,
   ThreadWorkers,
@@ -120,16 +119,14 @@ export async function serve(config: NodeConfig, doubtfulVariables: readonly stri
   onReloadSignal(reload);
   // Node would write the cache when the process exits. After a crash, the next start would have to compile everything again.
   flushCompileCache();
-  if (memoryOf(config) >= ampleMemoryBytes) {
-    collectBuffersWithHeap();
-    keepCodeAtRest();
-  }
+  setV8Flags(memoryOf(config) >= ampleMemoryBytes);
   const log = PinoLog.open(config.logLevel);
   logBugs(log, new SystemClock());
   for (const variable of doubtfulVariables) log.warn('variable-unknown', { variable });
-  if (runtimeLosses.length > 0) {
-    const remedy = 'run Timbala on its bundled Node.js, or on the newest Node.js 24';
-    log.warn('runtime-differs', { runtime: `Node.js ${process.versions.node}`, losses: runtimeLosses, remedy });
+  if (!hasV8Flags) {
+    const loss = 'large queries take more CPU time, and the first ones after a pause are slower';
+    const remedy = 'run Timbala on its bundled Node.js, or on the newest Node.js 26';
+    log.warn('runtime-differs', { runtime: `Node.js ${process.versions.node}`, loss, remedy });
   }
   const threads = new ProcessThreads();
   const workers = new ThreadWorkers(workerEntry, heapsOf(config), threads);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Clock } from '../ports/index.ts';
 import { Candidacy } from './candidacy.ts';
 import { decisions } from './decisions.ts';
@@ -76,7 +76,7 @@ test('two nodes that know a common third one never both found a cluster', async 
     maxLength: nodesCount,
   });
   await fc.assert(
-    fc.asyncProperty(acquaintances, fc.array(fc.nat(nodesCount - 1), { maxLength: 60 }), async (knows, turns) => {
+    fc.property(acquaintances, fc.array(fc.nat(nodesCount - 1), { maxLength: 60 }), async (knows, turns) => {
       const clock = new ManualClock();
       const nodes = knows.map((_, index) => new Candidacy(`${index}`, clock, decisions));
       const wakes: ((value: void) => void)[][] = knows.map(() => []);

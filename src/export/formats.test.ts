@@ -2,7 +2,7 @@
 // real nodes.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { sampleLine, samplesOf } from '../../test/fixtures/import/text-import.ts';
 import { Labels, SampleBuffer } from '../model/index.ts';
 import { guardFormula, unguardFormula } from '../wire/index.ts';
@@ -88,7 +88,7 @@ const lineOf = (each: Labels, { timeMs, high, low }: TestSample): string =>
 for (const [name, format] of Object.entries(textFormats)) {
   test(`the import restores an export to ${name}`, async () => {
     await fc.assert(
-      fc.asyncProperty(series, async (given) => {
+      fc.property(series, async (given) => {
         const source = sourceOf(given);
         const read = await samplesOf(await textOf(format, source), {
           reading: { format: name as keyof typeof textFormats },
@@ -114,8 +114,8 @@ for (const [name, format] of Object.entries(textFormats)) {
   });
 }
 
-test('no cell begins with a sign that a spreadsheet evaluates, wherever it divides the text', () => {
-  fc.assert(
+test('no cell begins with a sign that a spreadsheet evaluates, wherever it divides the text', async () => {
+  await fc.assert(
     fc.property(text, (given) => {
       const guarded = guardFormula(given);
       assert.equal(unguardFormula(guarded), given);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   checkHistogram,
   customBoundsSchema,
@@ -48,8 +48,8 @@ const histograms = fc
     return { ...fields, count, customBounds: [], positive, negative };
   });
 
-test('histograms survive a round trip, and truncated bytes are refused', () => {
-  fc.assert(
+test('histograms survive a round trip, and truncated bytes are refused', async () => {
+  await fc.assert(
     fc.property(histograms, fc.nat(), (histogram, cut) => {
       const bytes = encodeHistogram(checkHistogram(histogram));
       assert.deepEqual(decodeHistogram(bytes), histogram);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareValueBits, SampleBuffer } from './index.ts';
 import { mergeSamples } from './merge-samples.ts';
 
@@ -27,9 +27,9 @@ function bufferOf(samples: ReadonlyMap<number, bigint>): SampleBuffer {
 
 const halves = (bits: bigint): [number, number] => [Number(bits >> 32n), Number(bits & 0xffffffffn)];
 
-test('merging gives the union, and the merge order decides conflicts, bit for bit', () => {
+test('merging gives the union, and the merge order decides conflicts, bit for bit', async () => {
   const samples = fc.array(fc.tuple(fc.nat(40), fc.constantFrom(...bitsChoices)), { minLength: 1, maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(samples, samples, (left, right) => {
       const [a, b] = [new Map(left), new Map(right)];
       const expected = new Map(a);

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareUtf8, compareValueBits, decodeLabels, encodeLabels, Labels, Matcher } from './index.ts';
 
-test('compareUtf8 orders as Buffer.compare does on UTF-8', () => {
-  fc.assert(
+test('compareUtf8 orders as Buffer.compare does on UTF-8', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), fc.string({ unit: 'binary' }), (a, b) => {
       const expected = Buffer.compare(Buffer.from(a), Buffer.from(b));
       assert.equal(Math.sign(compareUtf8(a, b)), expected);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Labels } from './labels.ts';
 import { matchersOf, type PlainSelector } from './matcher.ts';
 import { joinSelectors } from './permitted.ts';
@@ -34,7 +34,7 @@ test('selectors that were joined already, or list their values, are joined again
   assert.deepEqual(textsOf(joined), [String.raw`namespace=~"a|a\\.live|b|b\\.live|c|d"`, 'namespace=~"e.*"']);
 });
 
-test('joined selectors permit the same series', () => {
+test('joined selectors permit the same series', async () => {
   const values = ['', 'a', 'b', '.', 'a|b', '\\'];
   const matcher = fc.oneof(
     {
@@ -58,5 +58,5 @@ test('joined selectors permit the same series', () => {
     assert.deepEqual(permittedBy(joined), permittedBy(given));
     assert.deepEqual(permittedBy(joinSelectors([...joined, ...given])), permittedBy(given));
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });

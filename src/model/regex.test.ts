@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Matcher } from './matcher.ts';
 import { compileRegex, nativeRegExpOf, regexSizeOf } from './regex.ts';
 import { SelectorBudget } from './selector-budget.ts';
@@ -38,10 +38,10 @@ function compiledOrNothing(pattern: string): ReturnType<typeof compileRegex> | u
   }
 }
 
-test('the estimated size is at least half of the compiled one', () => {
+test('the estimated size is at least half of the compiled one', async () => {
   const holds = (pattern: string): boolean =>
     2 * regexSizeOf(pattern) >= (compiledOrNothing(pattern)?.programSize() ?? 0);
-  fc.assert(fc.property(patterns, holds), { numRuns: 500 });
+  await fc.assert(fc.property(patterns, holds), { numRuns: 500 });
   for (const inner of [...pieces.slice(-4), '\\)', '\\Q)\\E', 'a(?i)', 'a\\Q\\E'])
     assert.ok(holds(`(${'abcdefgh'.repeat(20)}${inner}){200}`), inner);
   for (const between of ['(?i)', '\\Q\\E', '*(?i)'])
@@ -58,7 +58,7 @@ test('a budget counts all expressions together, but neither lists nor prefixes',
   assert.throws(large, /INPUT_TOO_LARGE: the compiled size of the regular expressions exceeds the limit of 250,000/);
 });
 
-test('a long list with text around it matches what the whole expression matches', () => {
+test('a long list with text around it matches what the whole expression matches', async () => {
   const list = ['a', 'ab', '', 'b\\.', ...Array.from({ length: 250 }, (_, i) => `pod${i}`)].join('|');
   const texts = fc.array(fc.string({ unit: fc.constantFrom('a', 'b', 'c', '.', '(', 'A'), maxLength: 5 }), {
     minLength: 30,
@@ -66,7 +66,7 @@ test('a long list with text around it matches what the whole expression matches'
   const short = fc
     .array(fc.constantFrom(...pieces, '\\b', '^', '$', '(?i)', '\\', '\\['), { maxLength: 3 })
     .map((some) => some.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.constant(''), short), short, texts, (start, end, values) => {
       const pattern = `${start}(${list})${end}`;
       const whole = compiledOrNothing(pattern);
@@ -84,7 +84,7 @@ test('an expression with many states caches few of them', () => {
   assert.ok(compiled.re2().dfa.stateCount < 2000);
 });
 
-test("JavaScript's engine gives RE2's matches and groups for each pattern that it takes", () => {
+test("JavaScript's engine gives RE2's matches and groups for each pattern that it takes", async () => {
   const simple = fc
     .array(fc.constantFrom('a', 'b', '-', '.', '\\.', '.*', '.+', '|', '(', ')', '(a|ab|)', '*', '\\'), {
       maxLength: 7,
@@ -94,7 +94,7 @@ test("JavaScript's engine gives RE2's matches and groups for each pattern that i
     minLength: 30,
   });
   let takenCount = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(simple, texts, (pattern, values) => {
       const native = nativeRegExpOf(pattern);
       if (!native) return;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { dayMs, hourMs } from '../base/index.ts';
 import {
   horizonTiming,
@@ -23,14 +23,14 @@ function step(
   return nextRetention(before, { documentVersion: 1, entries }, { ...horizonTiming, presentMs, elapsedMs }) ?? before;
 }
 
-test('whatever entries and clocks do, only samples are removed that were hidden all through the last day of running time', () => {
+test('whatever entries and clocks do, only samples are removed that were hidden all through the last day of running time', async () => {
   const change = fc.record({
     days: fc.array(fc.constantFrom(0, 1, 2, 30), { minLength: 2, maxLength: 2 }),
     aheadMs: fc.constantFrom(0, 0, 0, 400 * dayMs, -3 * dayMs),
     hours: fc.integer({ min: 1, max: 60 }),
   });
   let removalsCount = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 8 }), (changes) => {
       const history = [noSelectorRetention];
       for (const { days, aheadMs, hours } of changes) {

@@ -1,7 +1,7 @@
 // Starts V8's samplers of CPU time and of allocations in one thread, and turns what they return into trees of calls.
 //
 // A worker samples its allocations itself, through the inspector, which stops the sampler however the thread ends. With
-// `startHeapProfile` of Node 24.21, a worker that ends during the profile aborts the whole process.
+// `startHeapProfile`, a worker that ends during the profile can abort the whole process.
 import { once } from 'node:events';
 import { Session } from 'node:inspector/promises';
 import v8 from 'node:v8';

@@ -11,7 +11,6 @@ import {
   type ThreadUsage,
   untilTickMs,
 } from '../ports/index.ts';
-import { hasCpuProfiles } from './process.ts';
 import { MainGauge, type ThreadGauge, WorkerGauge } from './thread-gauges.ts';
 import type { StopSampler } from './thread-samplers.ts';
 
@@ -110,11 +109,6 @@ export class ProcessThreads implements Threads {
     if (this.#recording) {
       throw new TimbalaError('PROFILE_RUNNING', 'the node is already taking a profile; try again when it has finished');
     }
-    if (kind === 'cpu' && !hasCpuProfiles)
-      throw new TimbalaError(
-        'PROFILE_UNSUPPORTED',
-        `Node.js ${process.versions.node} takes no CPU profiles; upgrade it`,
-      );
     const recording = new Recording((worker) => startSampler(kind, worker));
     this.#recording = recording;
     try {

@@ -8,5 +8,5 @@ test('this Node.js knows every flag of V8 that a node sets', () => {
   const known = execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' });
   // garbage.ts sets the last one.
   for (const flag of [...Object.values(v8Flags), '--expose-gc'])
-    assert.ok(known.includes(`  ${flag.replace(/^--no-/, '--')} (`), flag);
+    assert.ok(known.includes(`  ${flag.replace(/^--no-/, '--').replace(/=.*/, '')} (`), flag);
 });

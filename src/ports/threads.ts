@@ -44,7 +44,7 @@ export interface Threads {
   usage(): Promise<ThreadUsage[]>;
   /**
    * Samples all threads for `durationMs` or until `signal`, also those that start or end meanwhile. One that fails, or is blocked
-   * at the end, is left out. Throws PROFILE_RUNNING, PROFILE_UNSUPPORTED.
+   * at the end, is left out. Throws PROFILE_RUNNING.
    */
   profile(kind: ProfileKind, durationMs: number, signal: AbortSignal): Promise<ThreadProfile[]>;
 }

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { testSeed } from '../../test/support/seeds.ts';
 import { compileRegex, groupsOfMatch } from '../model/index.ts';
 import { patternOf } from './patterns.ts';
 
 const textOf = (...pieces: string[]) => fc.string({ unit: fc.constantFrom(...pieces), maxLength: 5 });
 
-test('every expression matches and captures as in RE2, whichever engine runs it', () => {
+test('every expression matches and captures as in RE2, whichever engine runs it', async () => {
   const sources = textOf('a', 'b', ';', '-', '.', '|', '.*', '.+', '(.*)', '(.+)', '(a|ab|)', '(.)', '()');
   const agrees = fc.property(sources, fc.array(textOf('a', 'b', ';', '\n', '😀')), (source, texts) => {
     const [ours, expected] = [patternOf(source), compileRegex(source)];
@@ -17,7 +17,7 @@ test('every expression matches and captures as in RE2, whichever engine runs it'
       assert.deepEqual([ours.test(text), ours.exec(text)?.join()], [groups !== null, groups?.join()]);
     }
   });
-  fc.assert(agrees, { seed: testSeed, numRuns: 2000 });
+  await fc.assert(agrees, { seed: testSeed, numRuns: 2000 });
 });
 
 test('an expression that would make JavaScript backtrack without end is answered', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { testSeed } from '../../test/support/seeds.ts';
 import { Labels } from '../model/index.ts';
 import { NodeHashes } from '../node/index.ts';
@@ -9,7 +9,7 @@ import { indexOfJobs } from './job-index.ts';
 
 const keep = (regex: string, ...names: string[]) => relabelStep.parse({ action: 'keep', source_labels: names, regex });
 
-test('the index leaves out no job that would keep the target', () => {
+test('the index leaves out no job that would keep the target', async () => {
   const changing = [
     { target_label: '__meta_a', replacement: 'x' },
     { source_labels: ['__meta_b'], target_label: '__$1', replacement: 'x' },
@@ -28,7 +28,7 @@ test('the index leaves out no job that would keep the target', () => {
     const offered = indexOfJobs(jobs, (steps) => steps)(found);
     return jobs.every((steps) => offered.includes(steps) || !relabelingOf(steps, new NodeHashes())(found));
   });
-  fc.assert(holds, { seed: testSeed, numRuns: 300 });
+  await fc.assert(holds, { seed: testSeed, numRuns: 300 });
 });
 
 test('of many monitors, a target is offered to its own', () => {

@@ -32,7 +32,7 @@ export interface PeerTlsFiles {
 /** Facts about the program and the machine. */
 export interface NodeFacts {
   readonly version: string;
-  /** Version of Node.js, such as "v24.21.0". */
+  /** Version of Node.js, such as "v26.15.1". */
   readonly runtimeVersion: string;
   readonly hostName: string;
   readonly workingDirectory: string;

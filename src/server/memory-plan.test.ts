@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { gib, mib } from '../base/index.ts';
 import { WireKernel } from '../wasm/index.ts';
 import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
@@ -37,7 +37,7 @@ const machines = fc.record({
   isScraping: fc.boolean(),
 });
 
-test('more memory or more processors never lower what one query or read may use', () => {
+test('more memory or more processors never lower what one query or read may use', async () => {
   const property = fc.property(machines, fc.nat(1024), fc.nat(64), (machine, moreMib, moreProcessors) => {
     const { memoryBytes, processorsCount, isClustered, isScraping } = machine;
     const budgetOf = (bytes: number, count: number) =>
@@ -47,10 +47,10 @@ test('more memory or more processors never lower what one query or read may use'
     assert.ok(large.queryBytesMax >= small.queryBytesMax);
     assert.ok(large.answerBytesMax >= small.answerBytesMax);
   });
-  fc.assert(property, { numRuns: 5000 });
+  await fc.assert(property, { numRuns: 5000 });
 });
 
-test('the largest query fits beside the reserves, and into the heap of its thread', () => {
+test('the largest query fits beside the reserves, and into the heap of its thread', async () => {
   const property = fc.property(machines, ({ memoryBytes, processorsCount, isClustered, isScraping }) => {
     const { queryBudget: budget, heaps } = planMemory(memoryBytes, processorsCount, isClustered, undefined, isScraping);
     const { client, rule, read } = budget.reservedBytes;
@@ -60,7 +60,7 @@ test('the largest query fits beside the reserves, and into the heap of its threa
     for (const heap of [heaps.query, heaps.replica])
       assert.ok(budget.threadBytesMax < heap.maxOldGenerationSizeMb * mib);
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });
 
 test('a replay into lanes has a thread for each further processor, up to one for each lane', () => {

@@ -171,7 +171,7 @@ test('answers are compressed if the client accepts it', async () => {
   const socketText = await new Promise<Buffer>((resolve) => {
     const socket = connect(running.node.address.port, '127.0.0.1');
     const chunks: Buffer[] = [];
-    socket.on('data', (chunk) => chunks.push(chunk));
+    socket.on('data', (chunk: Buffer) => chunks.push(chunk));
     socket.on('close', () => resolve(Buffer.concat(chunks)));
     const path = url.slice(running.url.length);
     socket.write(`GET ${path} HTTP/1.1\r\nhost: x\r\naccept-encoding: gzip\r\nconnection: close\r\n\r\n`);

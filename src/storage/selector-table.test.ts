@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Labels, Matcher, tenantLabel } from '../model/index.ts';
 import { isSelected, SelectorTable } from './selectors.ts';
 
@@ -13,9 +13,9 @@ const matcher = fc
   )
   .map((each) => new Matcher(...each));
 
-test('a table finds each selector that matches, once', () => {
+test('a table finds each selector that matches, once', async () => {
   const values = fc.tuple(...names.map(() => fc.constantFrom('', 'x', 'y', 'xy', 'xyz')));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(matcher, { maxLength: 3 }), { maxLength: 30 }), values, (selectors, own) => {
       const table = new SelectorTable<number>();
       for (const [index, matchers] of selectors.entries()) table.add(matchers, index);

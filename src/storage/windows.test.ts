@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { dayMs, hourMs, yearMs } from '../base/index.ts';
 import { alignedWindow, catalogWindow, catalogWindows, containsWindow, windowWidthsMs } from './windows.ts';
 
@@ -18,8 +18,8 @@ test('ten years need about 139 windows, which do not overlap, leave no gap and g
   }
 });
 
-test('each time lies in its window, smaller windows lie inside larger ones, and times before 1970 are rounded down too', () => {
-  fc.assert(
+test('each time lies in its window, smaller windows lie inside larger ones, and times before 1970 are rounded down too', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: -yearMs, max: 80 * yearMs }),
       fc.integer({ min: 0, max: 80 * yearMs }),
@@ -35,8 +35,8 @@ test('each time lies in its window, smaller windows lie inside larger ones, and 
   );
 });
 
-test('the window of a sample only grows as time passes', () => {
-  fc.assert(
+test('the window of a sample only grows as time passes', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 200 * dayMs }),
       fc.nat(90 * dayMs),

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { testRandom } from '../../test/support/seeds.ts';
 import { rejectedRef, type StagedBatch, unknownRef } from './head-contract.ts';
 import { Head } from './head.ts';
@@ -63,8 +63,8 @@ const samplesArbitrary = fc.oneof(
 );
 const rowArbitrary = fc.tuple(refArbitrary, samplesArbitrary).map(([ref, samples]) => ({ ref, samples }));
 
-test('records survive a round trip, without the rows of unknown and rejected series', () => {
-  fc.assert(
+test('records survive a round trip, without the rows of unknown and rejected series', async () => {
+  await fc.assert(
     fc.property(fc.array(rowArbitrary, { maxLength: 50, size: 'max' }), (rows) => {
       const expected = rows.filter(({ ref }) => ref < rejectedRef);
       assert.deepEqual(rowsOf(head.decodeSamples(encode(rows))), expected);
@@ -73,8 +73,8 @@ test('records survive a round trip, without the rows of unknown and rejected ser
   );
 });
 
-test('several records decode to one batch, and none continues in its neighbour', () => {
-  fc.assert(
+test('several records decode to one batch, and none continues in its neighbour', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(rowArbitrary), { minLength: 1 }), fc.nat(), (batches, cut) => {
       const records = batches.map(encode);
       const expected = batches.flat().filter(({ ref }) => ref < rejectedRef);

@@ -1,7 +1,7 @@
 // The registry of series: registration, look-up, order and limits.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { testRandom } from '../../test/support/seeds.ts';
 import { decodeLabels, encodeLabels, Labels } from '../model/index.ts';
 import { Head } from './head.ts';
@@ -40,8 +40,8 @@ const labelsArbitrary = fc
   )
   .map((entries) => Labels.of({ ...entries, __name__: 'm' }));
 
-test('a series is found by its labels, even if fingerprints collide', () => {
-  fc.assert(
+test('a series is found by its labels, even if fingerprints collide', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(labelsArbitrary, fc.integer({ min: 0, max: 3 })), { maxLength: 60, size: 'max' }),
       (series) => {
@@ -60,7 +60,7 @@ test('a series is found by its labels, even if fingerprints collide', () => {
         assert.equal(reader.stats().seriesCount, refs.size);
       },
     ),
-    { numRuns: 80, interruptAfterTimeLimit: 20_000, markInterruptAsFailure: true },
+    { numRuns: 80, plugins: [fc.interruptAfterTimeLimit(20_000, { failOnInterrupt: true })] },
   );
 });
 
@@ -94,8 +94,8 @@ test('the hash tables grow with many series, and lose none', () => {
   assert.ok(head.stats().registryBytes < count * 160, `${head.stats().registryBytes} bytes`);
 });
 
-test('sortedRefs and inLabelOrder have the same order as Labels.compare', () => {
-  fc.assert(
+test('sortedRefs and inLabelOrder have the same order as Labels.compare', async () => {
+  await fc.assert(
     fc.property(
       fc.uniqueArray(labelsArbitrary, { selector: (labels) => labels.key(), maxLength: 80, size: 'max' }),
       (series) => {
@@ -117,7 +117,7 @@ test('sortedRefs and inLabelOrder have the same order as Labels.compare', () => 
         assert.deepEqual(Array.from(reader.inLabelOrder(Uint32Array.from(expected).sort())), expected);
       },
     ),
-    { numRuns: 80, interruptAfterTimeLimit: 20_000, markInterruptAsFailure: true },
+    { numRuns: 80, plugins: [fc.interruptAfterTimeLimit(20_000, { failOnInterrupt: true })] },
   );
 });
 
@@ -173,9 +173,9 @@ test('bytes that are not a canonical label set are refused, and nothing is regis
   assert.equal(head.register(encodeLabels(longest), fingerprint(1)), 0);
 });
 
-test('damaged label bytes cause only an error', () => {
+test('damaged label bytes cause only an error', async () => {
   const { head, reader } = createHead(32 * mib);
-  fc.assert(
+  await fc.assert(
     fc.property(labelsArbitrary, fc.nat(), fc.nat(255), fc.nat(), (labels, at, byte, cut) => {
       const bytes = encodeLabels(labels);
       bytes[at % bytes.length] = byte;

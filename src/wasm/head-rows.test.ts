@@ -2,7 +2,7 @@
 // series pass through; against plain TypeScript.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeLabels, Labels } from '../model/index.ts';
 import { rejectedRef, unknownRef } from './head-contract.ts';
 import { Head } from './head.ts';
@@ -59,8 +59,8 @@ const known = (rows: readonly Row[]): Row[] => rows.filter(({ ref }) => ref < re
 const groupOf = Uint16Array.from({ length: 65_536 }, (_, partition) => (partition < 60_000 ? partition % 7 : 65_535));
 const groupOfRef = (ref: number): number => groupOf[partitionOf(ref)] as number;
 
-test('groups rows by their partitions, and keeps, appends and encodes only those of some groups', () => {
-  fc.assert(
+test('groups rows by their partitions, and keeps, appends and encodes only those of some groups', async () => {
+  await fc.assert(
     fc.property(fc.array(rowArbitrary, { maxLength: 30 }), fc.array(fc.nat(seriesCount - 1)), (rows, wanted) => {
       const { head, reader } = createHead();
       head.setGroups(groupOf);
@@ -94,8 +94,8 @@ test('groups rows by their partitions, and keeps, appends and encodes only those
   );
 });
 
-test('names the pairs of a batch, and sums the fingerprints of its rows', () => {
-  fc.assert(
+test('names the pairs of a batch, and sums the fingerprints of its rows', async () => {
+  await fc.assert(
     fc.property(fc.array(rowArbitrary, { maxLength: 30 }), (rows) => {
       const { head } = createHead();
       stage(head, rows);

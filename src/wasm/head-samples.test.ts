@@ -1,7 +1,7 @@
 // Appends samples and reads them back, compared with a Map: in any order, with duplicates and with any bits.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { testRandom } from '../../test/support/seeds.ts';
 import { SeededRandom } from '../base/index.ts';
 import { compareValueBits, encodeLabels, Labels, SampleBuffer } from '../model/index.ts';
@@ -129,8 +129,8 @@ const sampleArbitrary = fc.record({
 // ones.
 const batchesArbitrary = fc.array(fc.array(sampleArbitrary, { maxLength: 120, size: 'max' }), { maxLength: 8 });
 
-test('samples in any order are read back, one per timestamp, from frozen generations and from frames', () => {
-  fc.assert(
+test('samples in any order are read back, one per timestamp, from frozen generations and from frames', async () => {
+  await fc.assert(
     fc.property(
       batchesArbitrary,
       fc.array(fc.tuple(timestampArbitrary, timestampArbitrary), { maxLength: 4 }),
@@ -168,7 +168,7 @@ test('samples in any order are read back, one per timestamp, from frozen generat
         }
       },
     ),
-    { numRuns: 120, interruptAfterTimeLimit: 20_000, markInterruptAsFailure: true },
+    { numRuns: 120, plugins: [fc.interruptAfterTimeLimit(20_000, { failOnInterrupt: true })] },
   );
 });
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { testRandom } from '../../test/support/seeds.ts';
 import { PagesKernel, pageFlagBase, pageKind, pageKindMask } from './pages.ts';
 import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
@@ -49,8 +49,8 @@ const anyBits = fc.oneof(
   fc.double().map((n) => bitsOf(numbers([n]), 1)[0] as bigint),
 );
 
-test('values with any bits survive a round trip', () => {
-  fc.assert(
+test('values with any bits survive a round trip', async () => {
+  await fc.assert(
     fc.property(fc.array(anyBits, { minLength: 1, maxLength: 300 }), (bits) => {
       roundTrip(fromBits(bits));
     }),
@@ -177,7 +177,7 @@ test('a slot is known to have the mantissas of a page only if all of them are eq
   assert.deepEqual([isKept(values.with(99, 77)), isKept(values)], [false, true]);
 });
 
-test('timestamps survive a round trip, and regular ones take a few bytes', () => {
+test('timestamps survive a round trip, and regular ones take a few bytes', async () => {
   const trip = (times: number[], slotStartMs: number) => {
     kernel.setTimes(numbers(times), 0, times.length);
     const page = kernel.encodeTimes(times.length, slotStartMs).slice();
@@ -200,7 +200,7 @@ test('timestamps survive a round trip, and regular ones take a few bytes', () =>
       start,
     ) < 1020,
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.integer({ min: 1, max: 1e9 }), { minLength: 1, maxLength: 300 }),
       fc.integer({ min: -1e12, max: 4e12 }),
@@ -215,7 +215,7 @@ test('timestamps survive a round trip, and regular ones take a few bytes', () =>
   );
 });
 
-test('a hostile page gives an error or some values, but never a trap or an endless loop', () => {
+test('a hostile page gives an error or some values, but never a trap or an endless loop', async () => {
   const values = numbers(Array.from({ length: 200 }, (_, i) => Math.round(i * 12.7) / 10));
   values[5] = Number.NaN;
   kernel.setValues(values, 0, 200);
@@ -232,12 +232,12 @@ test('a hostile page gives an error or some values, but never a trap or an endle
   for (let length = 0; length < page.length; length++) {
     assert.throws(() => kernel.decodeValues(page.subarray(0, length), 200, -1, -1), /PAGE_CORRUPT/);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 400 }), fc.integer({ min: 0, max: 3000 }), (bytes, count) => {
       attempt(bytes, count);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(page.length - 1), fc.nat(255), (at, byte) => {
       const damaged = page.slice();
       damaged[at] = byte;

@@ -2,7 +2,7 @@
 declare namespace WebAssembly {
   class Module {
     /** TypeScript compares classes by their members. Without this one, any object would be accepted as a module. */
-    private readonly module: never;
+    protected readonly module: never;
     constructor(bytes: Uint8Array<ArrayBuffer>);
   }
 

@@ -1,7 +1,7 @@
 // Kernels with the same key hand each other decoded requests and entries of their caches.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { wrapSnappy } from '../wire/index.ts';
 import {
   createKernel,
@@ -23,7 +23,7 @@ function allOf(batch: WireBatch, head: FakeHead): object {
   return { ...read, ...more, newSeriesCount, rejections, metadata };
 }
 
-test('an adopted batch is the same as one that the kernel has decoded itself', () => {
+test('an adopted batch is the same as one that the kernel has decoded itself', async () => {
   const [alone, front, adopting] = [createKernel(), createKernel(), createKernel()];
   const head = new FakeHead();
   const request = fc.oneof(fc.tuple(writeRequest, fc.constant(1)), fc.tuple(symbolizedRequest, fc.constant(2)));
@@ -38,7 +38,7 @@ test('an adopted batch is the same as one that the kernel has decoded itself', (
       if (entries) front.addEntries(entries);
     }
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
   assert.equal(adopting.cacheEntriesCount, alone.cacheEntriesCount);
 });
 

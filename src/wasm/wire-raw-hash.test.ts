@@ -2,7 +2,7 @@
 // compares the result, bit for bit, with the two published constructions, implemented with bigints.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { wrapSnappy } from '../wire/index.ts';
 import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
 import { bytesField, nowMs, varintField } from '../../test/fixtures/wasm/wire-requests.ts';
@@ -72,9 +72,9 @@ function referenceHash(input: Uint8Array, keyBytes: Uint8Array): bigint {
 const label = (name: string, value: string): Buffer =>
   bytesField(1, Buffer.concat([bytesField(1, Buffer.from(name)), bytesField(2, Buffer.from(value))]));
 
-test('the raw hash is NH three times, then Multilinear-HM four times, with the given key', () => {
+test('the raw hash is NH three times, then Multilinear-HM four times, with the given key', async () => {
   const keys = fc.uint8Array({ minLength: 4160 + 288, maxLength: 4160 + 288 });
-  fc.assert(
+  await fc.assert(
     fc.property(keys, fc.string({ unit: 'grapheme', maxLength: 300 }), (key, value) => {
       setKey(key);
       const labels = Buffer.concat([label('__name__', 'm'), label('a', value)]);

@@ -2,7 +2,7 @@
 // samples in 1.0.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import snappy from 'snappyjs';
 import { wrapSnappy } from '../wire/index.ts';
 import { rejectedRef } from './head-contract.ts';
@@ -48,10 +48,10 @@ const oneSample = (...labels: readonly string[]): SymbolizedSeries => ({
   values: Float64Array.of(1),
 });
 
-test('any valid request gives the result of the reference decoder, with and without cache', () => {
+test('any valid request gives the result of the reference decoder, with and without cache', async () => {
   const kernel = createKernel();
   const head = new FakeHead();
-  fc.assert(
+  await fc.assert(
     fc.property(symbolizedRequest, (request) => {
       const expected = readReference(request);
       for (const body of [wrapSnappy(request), snappy.compress(request)]) {
@@ -62,8 +62,8 @@ test('any valid request gives the result of the reference decoder, with and with
   );
 });
 
-test('a damaged request is refused, or gives the result of the reference decoder', () => {
-  assertDamageIsJudgedAlike(2, symbolizedRequest, referenceSymbolizedRequest);
+test('a damaged request is refused, or gives the result of the reference decoder', async () => {
+  await assertDamageIsJudgedAlike(2, symbolizedRequest, referenceSymbolizedRequest);
 });
 
 test('a series is recognised whatever the numbers of its symbols, and also if it comes by 1.0', () => {

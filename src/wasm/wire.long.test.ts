@@ -1,7 +1,7 @@
 // The wire kernel gives the same result as the reference decoder, for valid, damaged and random input.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import snappy from 'snappyjs';
 import { onBug } from '../base/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../wire/index.ts';
@@ -54,10 +54,10 @@ test('the examples of docs/formats/labels.md are correct', () => {
   assert.deepEqual([...batch.partitions], [32_771, 59_290]);
 });
 
-test('any valid request gives the result of the reference decoder, with and without cache and compression', () => {
+test('any valid request gives the result of the reference decoder, with and without cache and compression', async () => {
   const kernel = createKernel();
   const head = new FakeHead();
-  fc.assert(
+  await fc.assert(
     fc.property(writeRequest, (request) => {
       const expected = sorted(referenceRequest(request, BigInt(minMs), BigInt(maxMs)));
       for (const body of [wrapSnappy(request), snappy.compress(request), snappy.compress(request)]) {
@@ -68,14 +68,14 @@ test('any valid request gives the result of the reference decoder, with and with
   );
 });
 
-test('a damaged request is refused, or gives the result of the reference decoder', () => {
-  assertDamageIsJudgedAlike(1, writeRequest, referenceRequest);
+test('a damaged request is refused, or gives the result of the reference decoder', async () => {
+  await assertDamageIsJudgedAlike(1, writeRequest, referenceRequest);
 });
 
-test('random bytes are refused, or give the result of the reference decoder', () => {
+test('random bytes are refused, or give the result of the reference decoder', async () => {
   const kernel = createKernel();
   const head = new FakeHead();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => {
       let expected: object | undefined;
       try {

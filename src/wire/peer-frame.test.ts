@@ -1,7 +1,7 @@
 // Peer frames: round trips in pieces of any size, golden bytes, and hostile input for every decoder.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { testRandom } from '../../test/support/seeds.ts';
 import { TimbalaError } from '../base/index.ts';
 import {
@@ -73,7 +73,7 @@ function takeAll(reader: PeerFrameReader, pieces: Iterable<Uint8Array>): Taken[]
 }
 
 suite('peer frames', () => {
-  test('survive a round trip, however the stream is divided', () => {
+  test('survive a round trip, however the stream is divided', async () => {
     const frames = fc.array(
       fc.record({
         type: fc.constantFrom(...Object.values(peerFrameTypes)),
@@ -86,7 +86,7 @@ suite('peer frames', () => {
       }),
       { maxLength: 5 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(frames, fc.integer({ min: 1, max: 300 }), (given, pieceBytes) => {
         const stream = join(given.map(({ parts, ...fields }) => encodePeerFrame(fields, parts)));
         const pieces = Array.from({ length: Math.ceil(stream.length / pieceBytes) }, (_, i) =>
@@ -215,7 +215,7 @@ suite('bodies', () => {
     assert.deepEqual(decodePeerSamples(join(encodePeerSamples(samplesBody))), samplesBody);
   });
 
-  test('with samples: truncated or random bytes give a body or a typed error', () => {
+  test('with samples: truncated or random bytes give a body or a typed error', async () => {
     const bytes = join(encodePeerSamples(samplesBody));
     for (let length = 0; length < bytes.length - samplesBody.samples.length + samplesBody.samplesCount; length++) {
       assert.equal(
@@ -223,7 +223,7 @@ suite('bodies', () => {
         'PEER_FRAME_CORRUPT',
       );
     }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (any) => {
         assert.ok([undefined, 'PEER_FRAME_CORRUPT'].includes(codeOf(() => decodePeerSamples(any))));
       }),

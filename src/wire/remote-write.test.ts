@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import snappy from 'snappyjs';
 import { encodeExemplarMessage, encodeWriteRequest, readWriteHeaders, seriesText, wrapSnappy } from './index.ts';
 
@@ -34,12 +34,12 @@ test('value bits are copied exactly, for every NaN', () => {
   assert.ok(request.includes(Buffer.from('09010000000000f0ff', 'hex')));
 });
 
-test('other snappy readers can read our blocks', () => {
+test('other snappy readers can read our blocks', async () => {
   for (const length of [1, 60, 61, 65_535, 65_536, 65_537, 200_000]) {
     const bytes = Uint8Array.from({ length }, (_, i) => (i * 31) & 255);
     assert.deepEqual(new Uint8Array(snappy.uncompress(wrapSnappy(bytes))), bytes);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ minLength: 1 }), (bytes) =>
       assert.deepEqual(new Uint8Array(snappy.uncompress(wrapSnappy(bytes))), bytes),
     ),

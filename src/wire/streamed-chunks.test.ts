@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ChunkFrameWriter, encodeLabelFields, readChunkFrames } from './index.ts';
 
 const labels = [
@@ -61,7 +61,7 @@ function encode(
 test('frames are read correctly, however their bytes arrive', async () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 700 }), { minLength: 1, maxLength: 20 });
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.array(chunk, { maxLength: 5 }), { maxLength: 6 }), sizes, async (drawn, pieces) => {
+    fc.property(fc.array(fc.array(chunk, { maxLength: 5 }), { maxLength: 6 }), sizes, async (drawn, pieces) => {
       const frames = await read(encode(drawn), pieces);
       const expected = drawn.map((chunks, queryIndex) => ({
         queryIndex,

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
-import { collectBuffersWithHeap } from '../../src/node/index.ts';
+import { setV8Flags } from '../../src/node/index.ts';
 import type { NativeHistogram } from '../../src/model/index.ts';
 import { countingHistograms } from '../fixtures/model/histograms.ts';
 import { SimClock } from '../../sim/clock.ts';
@@ -12,7 +12,7 @@ import { SimDisk } from '../../sim/disk.ts';
 import { testRandom } from '../support/seeds.ts';
 import { body, deleteSeries, histogramSample, openWorld, readAll, type Sample, startMs, type World } from './world.ts';
 
-collectBuffersWithHeap();
+setV8Flags(true);
 
 /** What the outside knows: samples that were sent, and which of them were acknowledged; deletes likewise. */
 class Witness {

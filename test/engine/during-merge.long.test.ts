@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hourMs, present, secondMs, SeededRandom } from '../../src/base/index.ts';
-import { collectBuffersWithHeap } from '../../src/node/index.ts';
+import { setV8Flags } from '../../src/node/index.ts';
 import { Matcher } from '../../src/model/index.ts';
 import { countingHistograms } from '../fixtures/model/histograms.ts';
 import type { Timer } from '../../src/ports/index.ts';
@@ -22,7 +22,7 @@ import {
   type WorldOptions,
 } from '../crash/world.ts';
 
-collectBuffersWithHeap();
+setV8Flags(true);
 
 /** Time also passes during synchronous work, and in each pause, so that the ingester's timers fire. */
 class SlowClock extends SimClock {

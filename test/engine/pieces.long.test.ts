@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs, hourMs, mib, SeededRandom } from '../../src/base/index.ts';
-import { collectBuffersWithHeap } from '../../src/node/index.ts';
+import { setV8Flags } from '../../src/node/index.ts';
 import { countingHistograms } from '../fixtures/model/histograms.ts';
 import { readFile } from '../../src/storage/read-file.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { histogramSample, labelsOf, readAll, type Sample } from '../crash/world.ts';
 import { Member, oldWindow, wholeWindow } from './piece-members.ts';
 
-collectBuffersWithHeap();
+setV8Flags(true);
 
 const timeOf = (day: number): number => oldWindow.startMs + day * dayMs + hourMs;
 const samplesOf = (series: readonly number[], bits = 7n): Sample[] =>

@@ -2,7 +2,7 @@
 // of samples. If two samples have the same timestamp, the merge order decides.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { dayMs, hourMs, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { compareValueBits, Matcher, SampleBuffer } from '../../src/model/index.ts';
 import { SimClock } from '../../sim/clock.ts';
@@ -157,7 +157,7 @@ async function checkRange(world: World, model: Map<string, bigint>): Promise<voi
 suite('the storage behaves like a set of samples', () => {
   test('under any schedule of writes, flushes, merges, restarts and time', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 3, maxLength: 25 }), (steps) => run(steps)),
+      fc.property(fc.array(step, { minLength: 3, maxLength: 25 }), (steps) => run(steps)),
       { numRuns: 12 },
     );
   });

@@ -96,7 +96,7 @@ export class Image {
     this.#run('cp', ['--archive', '--no-target-directory', join(stage.folder, 'upper', source), copied]);
   }
 
-  /** As the official images of Node have it: Node 24 in /usr/local/bin, and a user `node` with the number 1000. */
+  /** As the official images of Node have it: Node in /usr/local/bin, and a user `node` with the number 1000. */
   #newStage(name: string): Stage {
     const folder = join(this.#folder, name);
     for (const part of ['upper/usr/local/bin', 'work', 'root']) mkdirSync(join(folder, part), { recursive: true });

@@ -26,7 +26,7 @@ function raw(head: string, body = ''): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect(running.node.address.port, '127.0.0.1');
     const chunks: Buffer[] = [];
-    socket.on('data', (chunk) => chunks.push(chunk)).on('error', reject);
+    socket.on('data', (chunk: Buffer) => chunks.push(chunk)).on('error', reject);
     socket.on('close', () => resolve(Buffer.concat(chunks).toString()));
     socket.write(`${head}\r\nhost: localhost\r\nconnection: close\r\n\r\n${body}`);
   });

@@ -157,7 +157,8 @@ test('Grafana finds the state of a group by the filters of Mimir, and pages thro
   assert.deepEqual(await found(check), []);
   const paged: string[] = [];
   for (let token: string | undefined = ''; token !== undefined;) {
-    const { data } = JSON.parse((await send('GET', `/api/v1/rules?group_limit=2&group_next_token=${token}`)).text);
+    const path: string = `/api/v1/rules?group_limit=2&group_next_token=${token}`;
+    const { data } = JSON.parse((await send('GET', path)).text);
     paged.push(...data.groups.map(({ file, name }: Record<string, string>) => `${file} ${name}`));
     token = data.groupNextToken;
   }

@@ -328,11 +328,8 @@ test('an unknown key causes a fetch at most every ten seconds, and gets 503 in b
   assert.match(await outcomeOf(rotated), /^503 PROVIDER_UNAVAILABLE/);
   assert.equal(provider.fetchesCount, 2);
   await clock.advance(10 * secondMs);
-  assert.deepEqual(await Promise.all([outcomeOf(rotated), outcomeOf(rotated), outcomeOf(await sign({}, first, {}))]), [
-    carol,
-    carol,
-    carol,
-  ]);
+  const tokens = [rotated, rotated, await sign({}, first, {})];
+  assert.deepEqual(await Promise.all(tokens.map((token) => outcomeOf(token))), [carol, carol, carol]);
   assert.equal(provider.fetchesCount, 3);
 });
 

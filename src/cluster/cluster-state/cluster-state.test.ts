@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { hasCode, hashBytes, TimbalaError } from '../../base/index.ts';
 import { ClusterState, type MemberState } from './index.ts';
 import { encodeExtensions } from './extensions.ts';
@@ -24,8 +24,8 @@ const clusterStates = fc.array(members, { maxLength: 6 }).map((entries) =>
   }, empty),
 );
 
-test('cluster states merge to the same one, in any order and however often', () => {
-  fc.assert(
+test('cluster states merge to the same one, in any order and however often', async () => {
+  await fc.assert(
     fc.property(clusterStates, clusterStates, clusterStates, (a, b, c) => {
       assert.equal(a.merge(b).hash, b.merge(a).hash);
       assert.equal(a.merge(a).hash, a.hash);
@@ -37,8 +37,8 @@ test('cluster states merge to the same one, in any order and however often', () 
   );
 });
 
-test('a cluster state survives its encoding, unknown fields included', () => {
-  fc.assert(
+test('a cluster state survives its encoding, unknown fields included', async () => {
+  await fc.assert(
     fc.property(clusterStates, fc.uint8Array({ maxLength: 9 }), (clusterState, rest) => {
       const extended = clusterState.with(member('z', { rest, lostStores: ['x'], cleared: ['x', 'y'] }));
       const decoded = ClusterState.decode(extended.encode());
@@ -48,7 +48,7 @@ test('a cluster state survives its encoding, unknown fields included', () => {
   );
 });
 
-test('damaged cluster states are refused with a code', () => {
+test('damaged cluster states are refused with a code', async () => {
   const encoded = empty.with(member('a')).with(member('b')).encode();
   for (let length = 0; length < encoded.length; length++) {
     assert.throws(
@@ -56,7 +56,7 @@ test('damaged cluster states are refused with a code', () => {
       (error) => error instanceof TimbalaError && error.code.startsWith('DECODE_'),
     );
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       try {
         ClusterState.decode(bytes);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TimbalaError } from '../../base/index.ts';
 import { decodeExtensions, encodeExtensions, type Extensions, mergeExtensions } from './extensions.ts';
 
@@ -15,13 +15,13 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 /** What members whose `format` is below 2 make of two texts. */
 const keepLonger = (own: Uint8Array, other: Uint8Array): Uint8Array => (own.length >= other.length ? own : other);
 
-test('of each field the newest wins, whichever side merges, however long it is', () => {
+test('of each field the newest wins, whichever side merges, however long it is', async () => {
   const older = encodeExtensions(new Map([[7, { version: 1, content: new Uint8Array(9).fill(1) }]]));
   const newer = encodeExtensions(new Map([[7, { version: 2, content: Uint8Array.of(5) }]]));
   for (const merged of [mergeExtensions(older, newer), mergeExtensions(newer, older)]) {
     assert.deepEqual(decodeExtensions(merged).get(7), { version: 2, content: Uint8Array.of(5) });
   }
-  fc.assert(
+  await fc.assert(
     fc.property(texts, texts, (a, b) => {
       const merged = mergeExtensions(a, b);
       assert.equal(hex(merged), hex(mergeExtensions(b, a)));
@@ -33,8 +33,8 @@ test('of each field the newest wins, whichever side merges, however long it is',
   );
 });
 
-test('members that know no fields and keep the longer text come to hold the newest fields as well', () => {
-  fc.assert(
+test('members that know no fields and keep the longer text come to hold the newest fields as well', async () => {
+  await fc.assert(
     fc.property(fc.array(texts, { minLength: 4, maxLength: 4 }), (held) => {
       // The first two know no fields. Each hears each, again and again, until nobody learns anything.
       const rules = [keepLonger, keepLonger, mergeExtensions, mergeExtensions];
@@ -50,8 +50,8 @@ test('members that know no fields and keep the longer text come to hold the newe
   );
 });
 
-test('bytes that are no fields are refused with a code, and merged alike by all', () => {
-  fc.assert(
+test('bytes that are no fields are refused with a code, and merged alike by all', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 12 }), texts, (bytes, text) => {
       assert.equal(hex(mergeExtensions(bytes, text)), hex(mergeExtensions(text, bytes)));
       try {

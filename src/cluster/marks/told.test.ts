@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decode, encode } from '../codec.ts';
 import { cellKey } from '../contracts.ts';
 import { PartitionSet } from '../partition-set.ts';
@@ -10,13 +10,13 @@ import { changesCodec, layerCodec, packChanges, packLayer, unpackLayer, withChan
 
 const owners = [[], [], ['a/1'], ['a/1', 'b/2']];
 
-test('what a layer says survives telling it', () => {
+test('what a layer says survives telling it', async () => {
   const layer = fc.record({
     windowStartMs: fc.option(fc.integer({ min: -9, max: 9 }), { nil: undefined }),
     shape: fc.nat(),
     lists: fc.array(fc.nat(3), { maxLength: 300 }).map((numbers) => Uint16Array.from(numbers)),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(layer, (given) => {
       const told = unpackLayer(decode(layerCodec, encode(layerCodec, packLayer({ ...given, owners }))));
       assert.deepEqual([told.windowStartMs, told.shape], [given.windowStartMs, given.shape]);
@@ -38,7 +38,7 @@ test('an open window of all partitions is told in a bit for each', () => {
 const marksIn = ({ lists, owners: byNumber }: HeardLayer): string[] =>
   [...lists].flatMap((number, partition) => (number === 0 ? [] : `${partition}: ${byNumber[number]}`));
 
-test('a node that is told only changes knows the same as one that asks for the first time', () => {
+test('a node that is told only changes knows the same as one that asks for the first time', async () => {
   const current = { startMs: 0, owned: new PartitionSet([1, 2, 20]) };
   const steps: Record<string, (table: MarksTable, partition: number, windowStartMs?: number) => void> = {
     write: (table, partition) => table.markWritten([cellKey(partition, 0)], current),
@@ -59,7 +59,7 @@ test('a node that is told only changes knows the same as one that asks for the f
     fc.boolean(),
   );
   let changesCount = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (history) => {
       const [table, numbers] = [new MarksTable(), new OwnerLists()];
       const known = new Map<number | undefined, ToldLayer>();

@@ -1,7 +1,7 @@
 // Tests the encoding of messages, packets and streams: messages that memberlist 0.7.0 encoded, round trips, and hostile input.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { crc32 } from 'node:zlib';
 import { testRandom } from '../../../test/support/seeds.ts';
 import { TimbalaError } from '../../base/index.ts';
@@ -233,8 +233,8 @@ suite('LZW', () => {
     }
   });
 
-  test('decompresses any compressed input to the same bytes', () => {
-    fc.assert(
+  test('decompresses any compressed input to the same bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 3_000, max: 20 }), (input) => {
         assert.deepEqual([...decompressLzw(compressLzw(input), input.length)], [...input]);
       }),
@@ -328,8 +328,8 @@ suite('packets', () => {
     }
   });
 
-  test('give messages or an error with a code for any bytes', () => {
-    fc.assert(
+  test('give messages or an error with a code for any bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat(13), (bytes, type) => {
         assert.ok(decodeCodes.includes(codeOf(() => openPacket(Uint8Array.of(type, ...bytes), undefined))));
       }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeMetadata, encodeMetadata, type NodeMetadata } from './metadata.ts';
 
 const digits = '0123456789abcdef';
@@ -14,8 +14,8 @@ const metadata: fc.Arbitrary<NodeMetadata> = fc.record({
   peerAddress: fc.string({ maxLength: 60 }),
 });
 
-test('decoded metadata equals the encoded one, even if a later version has added fields', () => {
-  fc.assert(
+test('decoded metadata equals the encoded one, even if a later version has added fields', async () => {
+  await fc.assert(
     fc.property(metadata, fc.uint8Array({ maxLength: 50 }), (given, later) => {
       const encoded = encodeMetadata(given);
       const extended = Uint8Array.of(...encoded, ...later);
@@ -24,7 +24,7 @@ test('decoded metadata equals the encoded one, even if a later version has added
   );
 });
 
-test('metadata that is cut, too new or from another program is not decoded', () => {
+test('metadata that is cut, too new or from another program is not decoded', async () => {
   const encoded = encodeMetadata({ clusterId: '', stateHash: '', peerAddress: 'a:1' });
   for (let length = 0; length < encoded.length - 1; length++) {
     assert.equal(decodeMetadata(encoded.subarray(0, length)), undefined);
@@ -32,7 +32,7 @@ test('metadata that is cut, too new or from another program is not decoded', () 
   const newer = encoded.slice();
   newer[5] = 2;
   assert.equal(decodeMetadata(newer), undefined);
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 512 }), (bytes) => decodeMetadata(bytes) === undefined));
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 512 }), (bytes) => decodeMetadata(bytes) === undefined));
 });
 
 test('metadata of more than 512 bytes is refused', () => {

@@ -1,7 +1,7 @@
 // Tests `step` with whole sequences of events: missed news, push/pull exchanges, pauses, and random events.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { testSeeds } from '../../../test/support/seeds.ts';
 import { SeededRandom } from '../../base/index.ts';
 import { wireAddressOf } from './address.ts';
@@ -29,9 +29,9 @@ suite('missed news', () => {
       .map(({ to, message }) => ({ to: to.host, isPushPull: streamMessage(message)?.kind === 'pushPull' }));
   }
 
-  test('two nodes have the same summary only if they know the same members with the same incarnations', () => {
+  test('two nodes have the same summary only if they know the same members with the same incarnations', async () => {
     const order = fc.shuffledSubarray(['a', 'b', 'c', 'd'], { minLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(order, order, fc.constantFrom('a', 'b', 'c', 'd'), (first, second, name) => {
         const [one, other] = [new Bench(first.join('')), new Bench(second.join(''))];
         assert.equal(memberSummary(one.state), memberSummary(other.state));

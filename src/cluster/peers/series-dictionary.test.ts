@@ -1,7 +1,7 @@
 // Tests each end of a series dictionary on its own.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SendersSeries, SentSeries, undefinedRef } from './series-dictionary.ts';
 
 const payload = (dictionary: number, refs: readonly number[]) => ({
@@ -17,9 +17,9 @@ const registered = (dictionary: number, ...pairs: readonly (readonly [number, nu
   ownRefs: Uint32Array.from(pairs, ([, own]) => own),
 });
 
-test('a sender defines each series once, and all of them again when they have new numbers', () => {
+test('a sender defines each series once, and all of them again when they have new numbers', async () => {
   const lists = fc.array(fc.array(fc.nat(30_000), { maxLength: 20 }), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(lists, (sent) => {
       const series = new SentSeries();
       const known = new Set<number>();

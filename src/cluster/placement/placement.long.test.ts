@@ -3,7 +3,7 @@
 import { partitionsCount } from '../../base/index.ts';
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type DrawKey, drawCost, drawKey, negativeLogarithm, threefry } from './draw.ts';
 import { type PlacedMember, Placement } from './placement.ts';
 
@@ -66,8 +66,8 @@ suite('the draw', () => {
     assert.equal(key('foobar'), '85944171f73967e8');
   });
 
-  test('has a logarithm that is one, to a few units in the last place', () => {
-    fc.assert(
+  test('has a logarithm that is one, to a few units in the last place', async () => {
+    await fc.assert(
       fc.property(fc.double({ min: 2 ** -53, max: 1 - 2 ** -53, noNaN: true }), (u) => {
         const expected = -Math.log(u);
         assert.ok(Math.abs(negativeLogarithm(u) - expected) <= expected * 1e-15, `−ln(${u})`);
@@ -110,7 +110,7 @@ suite('the table', () => {
     assert.equal(allOwners(Placement.build(members(7, 3).toReversed())), allOwners(forward));
   });
 
-  test('after any changes is the table built at once', () => {
+  test('after any changes is the table built at once', async () => {
     const someMember = fc.record({
       index: fc.nat(9),
       zone: fc.nat(4),
@@ -119,7 +119,7 @@ suite('the table', () => {
     const someMembers = fc
       .uniqueArray(someMember, { selector: ({ index }) => index, minLength: 0, maxLength: 8 })
       .map((list) => list.map(({ index, zone, weight }) => member(index, `zone-${zone}`, weight)));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(someMembers, { minLength: 2, maxLength: 3 }),
         fc.integer({ min: 1, max: 3 }),

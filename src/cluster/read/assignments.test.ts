@@ -1,7 +1,7 @@
 // A derived assignment equals one that is worked out from nothing, and costs only what has changed.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { windowMs } from '../../base/index.ts';
 import { cellKey } from '../contracts.ts';
 import { MarksTable } from '../marks/index.ts';
@@ -32,7 +32,7 @@ function inputOf(tables: readonly MarksTable[], change: Partial<PlanInput>): Pla
   };
 }
 
-test('whatever changes, a memory gives what a new one gives, and leaves earlier results as they were', () => {
+test('whatever changes, a memory gives what a new one gives, and leaves earlier results as they were', async () => {
   const step = fc.record({
     at: fc.nat(names.length - 1),
     partition: fc.constantFrom(0, 1, 299, 300, 599),
@@ -43,7 +43,7 @@ test('whatever changes, a memory gives what a new one gives, and leaves earlier 
     heardCount: fc.constantFrom(6, 6, 6, 3),
     windows: fc.subarray([0, windowMs]),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom<() => Assignments>(
         () => new PlanMemory(),

@@ -1,7 +1,7 @@
 import { windowMs } from '../../base/index.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { StepReach } from '../../promql/index.ts';
 import type { NodeName } from '../contracts.ts';
 import { partitionsIn } from './bitmaps.ts';
@@ -111,14 +111,14 @@ test('nothing is pushed down where no stretch is as long as a step, or few steps
   assert.equal(planned(input(often)), 'none');
 });
 
-test('whatever is marked, every partition is asked of exactly one node, which serves all of the stretch alone', () => {
+test('whatever is marked, every partition is asked of exactly one node, which serves all of the stretch alone', async () => {
   const mark = fc.record({
     window: fc.option(fc.nat(9), { nil: undefined, freq: 8 }),
     partition: fc.nat(partitionsCount - 1),
     listed: fc.uniqueArray(fc.constantFrom(...names)),
   });
   const told = fc.array(fc.tuple(fc.constantFrom(...names), fc.array(mark, { maxLength: 6 })), { maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(told, fc.subarray(names, { minLength: 3 }), (marks, heardNames) => {
       const all = new Map(marks.map(([name, list]) => [name, marksOf(list)]));
       const of = input(Object.fromEntries(heardNames.map((name) => [name, all.get(name) ?? none])));

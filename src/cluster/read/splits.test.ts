@@ -1,7 +1,7 @@
 import type { ReadSegment } from '../../model/index.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { dayMs, hourMs } from '../../base/index.ts';
 import { splitsOf } from './splits.ts';
 
@@ -27,8 +27,8 @@ const segment = fc
     partitions: Uint8Array.of(bits),
   }));
 
-test('all of a plan is in some share, what is shared is read by the asking node too, and its own share is left out', () => {
-  fc.assert(
+test('all of a plan is in some share, what is shared is read by the asking node too, and its own share is left out', async () => {
+  await fc.assert(
     fc.property(fc.array(segment, { maxLength: 3 }), fc.array(segment, { maxLength: 3 }), (own, theirs) => {
       const shares = splitsOf(
         new Map([
@@ -77,8 +77,8 @@ test('where segments begin and end alike nothing is asked for twice', () => {
   ]);
 });
 
-test('a short read asks each node once, and waits for the own share only if they have a cell in common', () => {
-  fc.assert(
+test('a short read asks each node once, and waits for the own share only if they have a cell in common', async () => {
+  await fc.assert(
     fc.property(
       fc.array(segment, { maxLength: 3 }),
       fc.array(segment, { minLength: 1, maxLength: 3 }),

@@ -1,7 +1,7 @@
 // What a comparison of two stores sends, and what it proves: nothing too much, and nothing that is not so.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { partitionOf, partitionsCount, rangeBitsOf, type Sample, seriesCount } from '../../../sim/cluster/data.ts';
 import { hasCode, present, windowMs } from '../../base/index.ts';
 import { allFingerprints, allOf } from '../contracts.ts';
@@ -59,7 +59,7 @@ test('one comparison sends exactly the cells that differ', async () => {
     isOfB: fc.boolean(),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(sample, { maxLength: 60 }), fc.boolean(), async (drawn, isCoarse) => {
+    fc.property(fc.array(sample, { maxLength: 60 }), fc.boolean(), async (drawn, isCoarse) => {
       const { owners, a, b } = await pair();
       const places = [...new Map(drawn.map((each) => [`${each.series}@${each.window}`, each])).values()];
       const held = (isHeld: (place: (typeof places)[number]) => boolean): Sample[] =>

@@ -2,7 +2,7 @@
 // winning value.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareValueBits, encodeLabels, Labels, SampleBuffer } from '../../model/index.ts';
 import type { SelectedSeries } from '../../promql/index.ts';
 import { AnswerUnion } from './answer-union.ts';
@@ -89,8 +89,8 @@ const holding = fc
   .uniqueArray(fc.tuple(fc.constantFrom('a', 'b', 'c', 'd', 'é'), column), { selector: ([name]) => name })
   .map((series): Holding => new Map(series));
 
-test('every sample of every node occurs once, in the order of labels, and the merge order decides conflicts', () => {
-  fc.assert(
+test('every sample of every node occurs once, in the order of labels, and the merge order decides conflicts', async () => {
+  await fc.assert(
     fc.property(
       holding,
       fc.array(holding, { maxLength: 3 }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SampleBuffer } from '../../model/index.ts';
 import type { TestSample } from '../../../test/fixtures/import/sources.ts';
 import { AggregateReader, type FloatAggregates } from './aggregates.ts';
@@ -20,7 +20,7 @@ function imported(chunks: readonly (readonly number[])[], isCounter = true): { t
   return { timesMs: [...into.timestampsMs.subarray(0, into.count)], values: [...into.values.subarray(0, into.count)] };
 }
 
-test('a counter has the increase of the raw one, across resets and the ends of chunks, and never exceeds it', () => {
+test('a counter has the increase of the raw one, across resets and the ends of chunks, and never exceeds it', async () => {
   const step = fc.record({ isReset: fc.integer({ min: 0, max: 7 }), tenths: fc.oneof(fc.constant(0), fc.nat(10_000)) });
   const chunks = fc.array(fc.array(step, { minLength: 1, maxLength: 20 }), { minLength: 1, maxLength: 4 });
   const property = fc.property(chunks, (stepsOfChunks) => {
@@ -35,16 +35,16 @@ test('a counter has the increase of the raw one, across resets and the ends of c
     assert.ok(Math.max(...values) < Math.max(...raw.flat()) + 1e-6);
     assert.equal(values.at(-1), value, 'so that a raw block can follow');
   });
-  fc.assert(property, { numRuns: 2000 });
+  await fc.assert(property, { numRuns: 2000 });
 });
 
-test('a gauge that is taken for a counter does not climb', () => {
+test('a gauge that is taken for a counter does not climb', async () => {
   const property = fc.property(fc.array(fc.nat(5), { minLength: 1, maxLength: 30 }), (raw) => {
     const { values } = imported([raw]);
     assert.ok(Math.min(...values) >= 0 && Math.max(...values) < Math.max(...raw) + 1e-6);
     assert.ok(Math.abs((increasesOf(values).at(-1) ?? 0) - (increasesOf(raw).at(-1) ?? 0)) < 1e-6);
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });
 
 test('a counter gets the raw values at the ends of windows, and those before its resets', () => {

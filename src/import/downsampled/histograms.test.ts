@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { checkHistogram } from '../../model/index.ts';
 import type { PrometheusChunk } from '../../wire/prometheus-chunks/index.ts';
 import { AggregateReader, type HistogramAggregates } from './aggregates.ts';
@@ -49,7 +49,7 @@ test('the mark of the counter aggregate tells a gauge, which gets averages', () 
   assert.deepEqual(read(downsampledHistograms(raw)), [{ timeMs: 2, histogram: histogramOf([6], false) }]);
 });
 
-test('a counter keeps its increase across resets, further chunks and a raw block', () => {
+test('a counter keeps its increase across resets, further chunks and a raw block', async () => {
   const restarts = fc.array(fc.integer({ min: 5, max: 179 }), { maxLength: 4 });
   const property = fc.property(restarts, (minutes) => {
     const raw = scraped(190, minutes);
@@ -60,7 +60,7 @@ test('a counter keeps its increase across resets, further chunks and a raw block
     const error = increaseOf(found) - increaseOf(raw.slice(4));
     assert.ok(Math.abs(error) <= 51 * minutes.length, `off by ${error}`);
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });
 
 test('the increase within a chunk is exact', () => {

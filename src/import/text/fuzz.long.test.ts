@@ -1,7 +1,7 @@
 // Damaged JSON answers and damaged text over HTTP end in a named error or a result, in bounded time and memory.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { mib, TimbalaError } from '../../base/index.ts';
 import { translateText } from '../../wire/text/index.ts';
 import { samplesIn, samplesOf } from '../../../test/fixtures/import/text-import.ts';
@@ -48,7 +48,7 @@ async function fuzz(
   const outcomes = { read: 0, refused: 0 };
   const residentKib = process.resourceUsage().maxRSS;
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...texts), edits, async (text, changes) => {
+    fc.property(fc.constantFrom(...texts), edits, async (text, changes) => {
       let bytes = Buffer.from(text);
       for (const { at, removed, insertion: added, times } of changes) {
         const start = at % (bytes.length + 1);

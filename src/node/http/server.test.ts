@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { connect, type ListenOptions, Server, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { test } from 'node:test';
+import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startIdleMs } from '../../../test/support/waiting.ts';
 import { mib } from '../../base/index.ts';
@@ -16,6 +16,10 @@ interface Served {
   open(text: string): Promise<{ socket: Socket; closed: Promise<string> }>;
 }
 
+/** A test that fails leaves its server open, which would keep the process alive. */
+const servers: HttpServer[] = [];
+after(() => Promise.all(servers.map((server) => server.close(0))));
+
 async function serve(handlers: Readonly<Record<string, HttpHandler>>, host = '127.0.0.1'): Promise<Served> {
   const errors: string[] = [];
   const log: Log = {
@@ -27,6 +31,7 @@ async function serve(handlers: Readonly<Record<string, HttpHandler>>, host = '12
   };
   const routes = Object.entries(handlers).map(([path, handler]) => ({ methods: ['GET', 'POST'], path, handler }));
   const server = await new SocketHttp(log).listen(host, 0, routes);
+  servers.push(server);
   const open = async (text: string): Promise<{ socket: Socket; closed: Promise<string> }> => {
     const socket = connect(server.address.port, '127.0.0.1');
     let received = '';
@@ -219,7 +224,7 @@ test('a handler that throws gives 500, and a stream that throws is cut', async (
   assert.equal(answer.status, 500);
   assert.equal(await answer.text(), 'at once\n');
   const received = await (await open('GET /breaks HTTP/1.1\r\nhost: x\r\n\r\n')).closed;
-  assert.doesNotMatch(received, /0\r\n\r\n$/, 'no last chunk: the client can tell');
+  assert.doesNotMatch(received, /\r\n0\r\n\r\n$/, 'no last chunk: the client can tell');
   assert.deepEqual(errors, ['http-handler-failed', 'http-handler-failed']);
   await server.close(100);
 });

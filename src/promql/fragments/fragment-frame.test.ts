@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TimbalaError } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import { LimitedQueryControl } from '../query-control.ts';
@@ -71,8 +71,8 @@ const sample: Fragment = {
   ],
 };
 
-test('a decoded fragment equals the encoded one', () => {
-  fc.assert(
+test('a decoded fragment equals the encoded one', async () => {
+  await fc.assert(
     fc.property(fragments, (fragment) => {
       assert.deepEqual(decodeFragment(encodeFragment(fragment), expected, control), fragment);
     }),
@@ -88,7 +88,7 @@ test('the bytes have the format that other versions use (docs/formats/fragments.
   assert.equal(Buffer.from(encodeFragment(sample)).toString('hex'), hex.join('').replaceAll(' ', ''));
 });
 
-test('damaged bytes give an error with a code or another fragment, within the memory limit of the query', () => {
+test('damaged bytes give an error with a code or another fragment, within the memory limit of the query', async () => {
   const bytes = encodeFragment(sample);
   const decode = (damaged: Uint8Array): void => {
     try {
@@ -105,7 +105,7 @@ test('damaged bytes give an error with a code or another fragment, within the me
     damaged[bit >> 3] = (damaged[bit >> 3] as number) ^ (1 << (bit & 7));
     decode(damaged);
   }
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), decode));
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), decode));
 });
 
 test('a fragment with other steps or of another version is refused', () => {

@@ -1,7 +1,7 @@
 // Compares joined states with one aggregation over all values, for random shares of the values.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { hasCode } from '../../base/index.ts';
 import { Labels } from '../../model/index.ts';
 import type { PartialOperator } from '../operators/aggregation.ts';
@@ -77,9 +77,9 @@ function inShares(operator: PartialOperator, all: readonly Shared[]): number | u
 const valuesOf = (all: readonly Shared[]): number[] => all.map(({ value }) => value);
 const special = fc.constantFrom(-0, 0, NaN, Infinity, -Infinity, 1e308, -1e308);
 
-test('count, group, min and max are equal in every bit, or refused', () => {
+test('count, group, min and max are equal in every bit, or refused', async () => {
   const value = fc.oneof(fc.double(), fc.integer({ min: -3, max: 3 }), special);
-  fc.assert(
+  await fc.assert(
     fc.property(shared(value), fc.constantFrom('count', 'group', 'min', 'max'), (all, operator) => {
       const found = inShares(operator, all);
       if (found !== undefined) assert(Object.is(found, together(operator, valuesOf(all))));
@@ -92,8 +92,8 @@ test('count, group, min and max are equal in every bit, or refused', () => {
   );
 });
 
-test('sums and means of integers are equal in every bit', () => {
-  fc.assert(
+test('sums and means of integers are equal in every bit', async () => {
+  await fc.assert(
     fc.property(
       shared(fc.integer({ min: -(2 ** 46), max: 2 ** 46 })),
       fc.constantFrom('sum', 'avg'),
@@ -104,13 +104,13 @@ test('sums and means of integers are equal in every bit', () => {
   );
 });
 
-test('sums and means of any numbers differ at most in their last place, except after cancellation', () => {
+test('sums and means of any numbers differ at most in their last place, except after cancellation', async () => {
   const epsilon = 2 ** -53;
   const value = fc.oneof(
     fc.double({ noNaN: true, noDefaultInfinity: true, min: -1e300, max: 1e300 }),
     fc.double({ noNaN: true, min: -1, max: 1 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(shared(value), fc.constantFrom('sum', 'avg'), (all, operator) => {
       const values = valuesOf(all);
       const expected = together(operator, values);

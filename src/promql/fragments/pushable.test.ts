@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { planQuery } from '../plan/planner.ts';
 import { collectSelectors } from '../plan/selectors.ts';
 import { findPushable, type Pushable, stepsWithin } from './pushable.ts';
@@ -100,7 +100,7 @@ test('the reach of a step includes every sample that is selected for it', () => 
   }
 });
 
-test('the steps within a range are those whose whole reach is in it, without gaps', () => {
+test('the steps within a range are those whose whole reach is in it, without gaps', async () => {
   const ms = fc.integer({ min: -500, max: 500 });
   const reaches = fc.record({
     startMs: ms,
@@ -109,7 +109,7 @@ test('the steps within a range are those whose whole reach is in it, without gap
     beforeMs: ms,
     afterMs: ms,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(reaches, ms, fc.nat(800), (reach, fromMs, lengthMs) => {
       const toMs = fromMs + lengthMs;
       const inside = Array.from({ length: reach.stepsCount }, (_, step) => step).filter((step) => {

@@ -1,7 +1,7 @@
 // Tests functions of one value, of dates and of labels with examples from their definitions, and dates with JavaScript's calendar.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compileRegex } from '../../model/index.ts';
 import { floatFunctions, KahanSum, naturalCompare, replacedValue, smoothingProblem } from './index.ts';
 import { maxOf, minOf } from './math/index.ts';
@@ -55,8 +55,8 @@ test('max_of and min_of of an infinity and NaN return the infinity, as in Go', (
   assert.ok(Object.is(maxOf(-0, 0), 0));
 });
 
-test('dates agree with JavaScript’s within its range', () => {
-  fc.assert(
+test('dates agree with JavaScript’s within its range', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: -8.6e12, max: 8.6e12 }), (seconds) => {
       const date = new Date(seconds * 1000);
       assert.equal(call('year', seconds), date.getUTCFullYear());
@@ -109,9 +109,9 @@ test('numbers in labels sort by value', () => {
   assert.deepEqual(sorted, ['', '9', '10', 'node', 'node1a', 'node09', 'node9', 'node10']);
 });
 
-test('natural order is antisymmetric and transitive', () => {
+test('natural order is antisymmetric and transitive', async () => {
   const text = fc.string({ unit: fc.constantFrom('0', '1', '2', 'a', 'b', '-'), maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, text, (a, b, c) => {
       assert.equal(Math.sign(naturalCompare(a, b)), -Math.sign(naturalCompare(b, a)) + 0);
       if (naturalCompare(a, b) <= 0 && naturalCompare(b, c) <= 0) assert.ok(naturalCompare(a, c) <= 0);

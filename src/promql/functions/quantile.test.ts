@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bucketFraction, bucketQuantile, MonotonicityReport, quantileOf } from './index.ts';
 
 const cell = new DataView(new ArrayBuffer(8));
@@ -34,9 +34,9 @@ test('NaN counts as smaller than everything, however many samples there are', ()
   }
 });
 
-test('sorting by insertion and by the library give the same quantiles', () => {
+test('sorting by insertion and by the library give the same quantiles', async () => {
   const samples = fc.array(fc.double({ noDefaultInfinity: true }), { minLength: 1, maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(samples, fc.double({ min: 0, max: 1, noNaN: true }), (values, quantile) => {
       const sorted = values.toSorted((a, b) => {
         if (Number.isNaN(a)) return -1;

@@ -1,7 +1,7 @@
 // Tests rules that are true for all histograms. test/promql and test/differential compare the results of functions with Prometheus's.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SeededRandom } from '../../base/index.ts';
 import {
   type Buckets,
@@ -98,7 +98,7 @@ const custom = fc.tuple(exponential, fc.constantFrom(2, 2, 2, 3)).map(([histogra
   return { ...histogram, ...shape, positive, negative: noBuckets };
 });
 
-test('adding in place has the result of the general sum in every bit, and changes no operand', () => {
+test('adding in place has the result of the general sum in every bit, and changes no operand', async () => {
   let inPlaceCount = 0;
   const check = ([first, second, ...rest]: readonly FloatHistogram[]): void => {
     const operands = structuredClone([first, second, ...rest]);
@@ -118,12 +118,12 @@ test('adding in place has the result of the general sum in every bit, and change
     assert.deepEqual([first, second, ...rest], operands);
   };
   const lists = [exponential, custom].map((kind) => fc.array<FloatHistogram>(kind, { minLength: 3, maxLength: 12 }));
-  fc.assert(fc.property(fc.oneof(...lists), check), { numRuns: 1500 });
+  await fc.assert(fc.property(fc.oneof(...lists), check), { numRuns: 1500 });
   assert.ok(inPlaceCount > 1000, `only ${inPlaceCount} were added in place`);
 });
 
-test('a sum has all observations of both histograms, with any zero buckets', () => {
-  fc.assert(
+test('a sum has all observations of both histograms, with any zero buckets', async () => {
+  await fc.assert(
     fc.property(pair, ([a, b]) => {
       const sum = addHistograms(a, b)?.histogram;
       assert(sum);
@@ -136,8 +136,8 @@ test('a sum has all observations of both histograms, with any zero buckets', () 
   );
 });
 
-test('the parts below and above a value together have all observations', () => {
-  fc.assert(
+test('the parts below and above a value together have all observations', async () => {
+  await fc.assert(
     fc.property(histogramsOf(2), fc.double({ min: -50, max: 50, noNaN: true }), (histogram, value) => {
       const [below, above] = [trimHistogram(histogram, value, true), trimHistogram(histogram, value, false)];
       assert(Math.abs(below.count + above.count - histogram.count) < 1e-6 * (1 + histogram.count));
@@ -145,8 +145,8 @@ test('the parts below and above a value together have all observations', () => {
   );
 });
 
-test('the φ-quantile has a share φ of the observations below it', () => {
-  fc.assert(
+test('the φ-quantile has a share φ of the observations below it', async () => {
+  await fc.assert(
     fc.property(histogramsOf(3), fc.double({ min: 0.01, max: 0.99, noNaN: true }), (histogram, quantile) => {
       // A zero bucket without width has no fractions.
       fc.pre(histogram.count > 0 && (histogram.zeroThreshold > 0 || histogram.zeroCount === 0));
@@ -170,7 +170,7 @@ test('a negated histogram with NaN observations gives the annotations of Prometh
   assert.equal(nanEffect, 'result-is-higher');
 });
 
-test('a counter that has only grown is recognized without decoding it', () => {
+test('a counter that has only grown is recognized without decoding it', async () => {
   const growing = countingHistograms(new SeededRandom(1), 40, 20);
   const growth = new GrowthDetector();
   assert.deepEqual(
@@ -191,7 +191,7 @@ test('a counter that has only grown is recognized without decoding it', () => {
       return { ...fields, ...others, count, customBounds: [] };
     });
   let grownCount = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(any, any, (previous, next) => {
       growth.add(encodeHistogram(previous));
       const bucketsCount = growth.add(encodeHistogram(next));

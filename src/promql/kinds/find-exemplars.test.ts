@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { dayMs, kib, minuteMs, secondMs, yearMs } from '../../base/index.ts';
 import {
   addBodies,
@@ -94,7 +94,7 @@ test('up to the limit all exemplars are found, however they lie in the range', a
   });
   const ranges = fc.constantFrom(always, { startMs: nowMs - 2 * yearMs, endMs: nowMs - yearMs });
   await fc.assert(
-    fc.asyncProperty(fc.array(run, { maxLength: 4 }), ranges, async (some, range) => {
+    fc.property(fc.array(run, { maxLength: 4 }), ranges, async (some, range) => {
       const runs = some.map((each, i) => ({ ...each, labels: { pod: String(i) } }));
       const { series, warnings } = await new Stored(runs).find(range);
       const expected = runs.map((each) =>

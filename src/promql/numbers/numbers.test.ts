@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TextKernel } from '../../wasm/index.ts';
 import { loadTestModule } from '../../../test/fixtures/wasm/modules.ts';
 import {
@@ -58,12 +58,12 @@ test('floats are printed as Go prints them', () => {
   }
 });
 
-test('a printed float parses to the same float', () => {
-  fc.assert(fc.property(anyFloat, (value) => assert.ok(Object.is(parseGoFloat(formatFloat(value)), value))));
+test('a printed float parses to the same float', async () => {
+  await fc.assert(fc.property(anyFloat, (value) => assert.ok(Object.is(parseGoFloat(formatFloat(value)), value))));
 });
 
-test('values written as bytes equal values formatted as strings', () => {
-  fc.assert(
+test('values written as bytes equal values formatted as strings', async () => {
+  await fc.assert(
     fc.property(anyFloat, (value) => assert.equal(written(value), formatSampleValue(value))),
     { numRuns: 5000 },
   );
@@ -182,14 +182,14 @@ test('numbers in queries may be integers of other bases', () => {
   for (const [text, value] of values) assert.equal(parseQueryNumber(text), value, text);
 });
 
-test('durations are read and printed in Prometheus’s units', () => {
+test('durations are read and printed in Prometheus’s units', async () => {
   assert.equal(parseDuration('1y2w3d4h5m6s7ms'), 31_536_000_000 + 14 * 86_400_000 + 3 * 86_400_000 + 14_706_007);
   assert.equal(parseDuration('0'), 0);
   assert.equal(formatDuration(90 * 86_400_000), '90d');
   assert.equal(formatDuration(14 * 86_400_000), '2w');
   assert.equal(formatDuration(-5_400_000), '-1h30m');
   assert.equal(formatDuration(0), '0s');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 2 ** 42 }), (durationMs) => {
       assert.equal(parseDuration(formatDuration(durationMs)), durationMs);
     }),

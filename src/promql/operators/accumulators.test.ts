@@ -1,7 +1,7 @@
 // Compares aggregations with Prometheus's algorithms, which add one sample at a time.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LimitedQueryControl } from '../query-control.ts';
 import { FoldAccumulator } from './accumulators.ts';
 import { type Fold, folds } from './folds.ts';
@@ -48,8 +48,8 @@ function aggregated(fold: Fold, columns: readonly Column[]): (number | undefined
   return columns.map((_, step) => (result.presence[step] === 1 ? (result.values[step] as number) : undefined));
 }
 
-function checkEach(fold: Fold, reference: (values: number[]) => number): void {
-  fc.assert(
+async function checkEach(fold: Fold, reference: (values: number[]) => number): Promise<void> {
+  await fc.assert(
     fc.property(steps, (columns) => {
       const expected = columns.map((each) => {
         const values = each.filter((one) => one !== undefined);
@@ -69,8 +69,8 @@ function kahanAdd(value: number, sum: number, compensation: number): [number, nu
   return [total, compensation + (value - total + sum)];
 }
 
-test('sum is compensated, in the order of the input', () => {
-  checkEach(folds.sum, ([first = 0, ...rest]) => {
+test('sum is compensated, in the order of the input', async () => {
+  await checkEach(folds.sum, ([first = 0, ...rest]) => {
     let [sum, compensation] = [first, 0];
     for (const each of rest) [sum, compensation] = kahanAdd(each, sum, compensation);
     return sum + compensation;
@@ -79,8 +79,8 @@ test('sum is compensated, in the order of the input', () => {
   assert.deepEqual(aggregated(folds.sum, lostWithoutCompensation), [2]);
 });
 
-test('avg becomes an incremental mean if the sum overflows', () => {
-  checkEach(folds.avg, ([first = 0, ...rest]) => {
+test('avg becomes an incremental mean if the sum overflows', async () => {
+  await checkEach(folds.avg, ([first = 0, ...rest]) => {
     let [sum, mean, compensation, count, isIncremental] = [first, 0, 0, 1, false];
     for (const each of rest) {
       count++;
@@ -102,22 +102,22 @@ test('avg becomes an incremental mean if the sum overflows', () => {
   assert.deepEqual(aggregated(folds.avg, [[1.5e308, 1.5e308]]), [1.5e308]);
 });
 
-test('count and group', () => {
-  checkEach(folds.count, (values) => values.length);
-  checkEach(folds.group, () => 1);
+test('count and group', async () => {
+  await checkEach(folds.count, (values) => values.length);
+  await checkEach(folds.group, () => 1);
 });
 
-test('min and max return the first of equal values, and NaN only without any number', () => {
+test('min and max return the first of equal values, and NaN only without any number', async () => {
   for (const isMax of [false, true]) {
-    checkEach(isMax ? folds.max : folds.min, ([first = 0, ...rest]) =>
+    await checkEach(isMax ? folds.max : folds.min, ([first = 0, ...rest]) =>
       rest.reduce((held, each) => ((isMax ? held < each : held > each) || Number.isNaN(held) ? each : held), first),
     );
   }
 });
 
-test('stddev and stdvar', () => {
+test('stddev and stdvar', async () => {
   for (const isDeviation of [false, true]) {
-    checkEach(isDeviation ? folds.stddev : folds.stdvar, ([first = 0, ...rest]) => {
+    await checkEach(isDeviation ? folds.stddev : folds.stdvar, ([first = 0, ...rest]) => {
       let [mean, squares, count] = [first, Number.isFinite(first) ? 0 : NaN, 1];
       for (const each of rest) {
         count++;

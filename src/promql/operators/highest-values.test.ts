@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { HighestValues } from './highest-values.ts';
 
 const series = fc.oneof(
@@ -17,9 +17,9 @@ const moves = fc.array(fc.record({ leave: fc.nat(40), come: fc.nat(40), share: f
   maxLength: 40,
 });
 
-test('the highest values of every window come first, in descending order', () => {
+test('the highest values of every window come first, in descending order', async () => {
   const highest = new HighestValues();
-  fc.assert(
+  await fc.assert(
     fc.property(series, moves, (numbers, steps) => {
       const values = Float64Array.from(numbers);
       highest.clear();

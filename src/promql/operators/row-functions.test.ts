@@ -2,7 +2,7 @@
 // timestamps, resets, NaN, infinities and negative zeros.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Labels, type SampleBuffer } from '../../model/index.ts';
 import { rangeFunctions } from '../functions/index.ts';
 import { LimitedQueryControl } from '../query-control.ts';
@@ -109,8 +109,8 @@ for (const name of [
   'avg_over_time',
   'quantile_over_time',
 ]) {
-  test(`${name} over all windows equals ${name} of each window`, () => {
-    fc.assert(
+  test(`${name} over all windows equals ${name} of each window`, async () => {
+    await fc.assert(
       fc.property(scene, fc.constantFrom(0, 0.01, 0.5, 0.9, 0.95, 0.99, 1, 1.5, -1, NaN), (each, phi) => {
         const fast = rowOf(name, each, phi, true);
         const plain = rowOf(name, each, phi, false);

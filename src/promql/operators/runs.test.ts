@@ -1,7 +1,7 @@
 // Compares sets of steps with arrays that have a mark for each step.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   differenceOf,
   gather,
@@ -21,8 +21,8 @@ const presence = fc
     Uint8Array.from({ length: stepsCount }, (_, step) => bounds.filter((bound) => bound <= step).length % 2),
   );
 
-test('marks and values are the same after packing and unpacking', () => {
-  fc.assert(
+test('marks and values are the same after packing and unpacking', async () => {
+  await fc.assert(
     fc.property(presence, (marks) => {
       const runs = runsOf(marks);
       const values = Float64Array.from(marks, (mark, step) => mark * (step + 1));
@@ -34,8 +34,8 @@ test('marks and values are the same after packing and unpacking', () => {
   );
 });
 
-test('union, intersection, difference and positions agree with the marks', () => {
-  fc.assert(
+test('union, intersection, difference and positions agree with the marks', async () => {
+  await fc.assert(
     fc.property(presence, presence, (a, b) => {
       const [ofA, ofB] = [runsOf(a), runsOf(b)];
       const union = unionOf(ofA, ofB);

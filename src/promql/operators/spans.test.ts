@@ -1,7 +1,7 @@
 // Compares series that are read in spans of steps with the same series read at once.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SampleBuffer } from '../../model/index.ts';
 import { LimitedQueryControl } from '../query-control.ts';
 import { Grid } from '../plan/grid.ts';
@@ -62,8 +62,8 @@ function countsOf(grid: Grid, windowMs: number, samplesCount: number, samplesMax
   return { counts, presentCount: row.presentCount, longest: series.longest() };
 }
 
-test('a row does not depend on how many samples may be in memory', () => {
-  fc.assert(
+test('a row does not depend on how many samples may be in memory', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: -50_000, max: 200_000 }),
       fc.integer({ min: 1, max: 40 }),

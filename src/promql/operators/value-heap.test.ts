@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { highestFirst, lowestFirst, ValueHeaps } from './value-heap.ts';
 import { LimitedQueryControl } from '../query-control.ts';
 
 const value = fc.oneof(fc.integer({ min: 0, max: 9 }), fc.constant(NaN));
 
-test('a heap keeps the best k values of a step, best first, NaN last', () => {
-  fc.assert(
+test('a heap keeps the best k values of a step, best first, NaN last', async () => {
+  await fc.assert(
     fc.property(
       fc.array(value, { minLength: 1, maxLength: 60 }),
       fc.integer({ min: 1, max: 20 }),

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parser as lezer } from '@prometheus-io/lezer-promql';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { promqlScripts, skipReason } from '../../../test/support/promql-scripts.ts';
 import { parseExpression, PromqlParseError } from './index.ts';
 
@@ -99,8 +99,8 @@ const { vector, scalar } = fc.letrec<Generated>((tie) => ({
   ),
 }));
 
-test('both grammars accept queries of their common constructs', () => {
-  fc.assert(
+test('both grammars accept queries of their common constructs', async () => {
+  await fc.assert(
     fc.property(fc.oneof(vector, scalar), (query) => {
       assert.equal(ourError(query), undefined);
       assert.ok(lezerAccepts(query), 'refused by lezer-promql');
@@ -143,14 +143,14 @@ const queries = readFileSync(new URL('../../../test/golden/promql/parser.jsonl',
   .split('\n')
   .map((line) => (JSON.parse(line) as { query: string }).query);
 
-test('both grammars refuse the same queries, except for the listed differences', () => {
+test('both grammars refuse the same queries, except for the listed differences', async () => {
   const splice = fc
     .tuple(fc.constantFrom(...queries), fc.constantFrom(...queries), fc.nat(), fc.nat())
     .map(([a, b, i, j]) => {
       const cut = i % (a.length + 1);
       return a.slice(0, cut) + b.slice(j % (b.length + 1));
     });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.constantFrom(...queries), splice), (query) => {
       const error = ourError(query);
       if (error === null) return;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type Expression,
   expressionToString,
@@ -271,14 +271,14 @@ test('parse_query’s tree has a node for every part of a query', () => {
   }
 });
 
-test('any text gives a tree or a typed error', () => {
+test('any text gives a tree or a typed error', async () => {
   const pieces =
     'sum rate by ( ) [ ] { } , + - ^ == and on bool offset @ 5m 1e3 "s" \' ` a:b é # \n : =~ ! step()'.split(' ');
   const text = fc.oneof(
     fc.string({ unit: 'binary' }),
     fc.array(fc.constantFrom(...pieces)).map((parts) => parts.join(' ')),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(text, (query) => {
       errorOf(() => parseExpression(query));
       errorOf(() => parseSelector(query));

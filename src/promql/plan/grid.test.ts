@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Grid, referenceMs, subqueryGrid } from './grid.ts';
 
 test('a grid includes its end only if a step is at that time', () => {
@@ -16,10 +16,10 @@ test('@ replaces the time of the step, and the offset still applies', () => {
   assert.equal(referenceMs({ offsetMs: 5, atMs: 50 }, 100), 45);
 });
 
-test('the steps of a subquery are the multiples of its step inside the left-open windows of all steps', () => {
+test('the steps of a subquery are the multiples of its step inside the left-open windows of all steps', async () => {
   const ms = fc.integer({ min: -5000, max: 5000 });
   const positiveMs = fc.integer({ min: 1, max: 700 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       ms,
       fc.nat(20),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gunzipSync, gzipSync, inflateSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TextKernel } from '../../wasm/index.ts';
 import { loadTestModule } from '../../../test/fixtures/wasm/modules.ts';
 import { AnswerEncoder, chooseEncoding } from './answer-encoder.ts';
@@ -23,9 +23,9 @@ test('Accept-Encoding chooses the encoding, and gzip wins if deflate is equally 
   for (const [header, expected] of cases) assert.equal(chooseEncoding(header), expected, String(header));
 });
 
-test('chunks of any size and number decompress to the original bytes', () => {
+test('chunks of any size and number decompress to the original bytes', async () => {
   const chunks = fc.array(fc.uint8Array({ maxLength: 5000 }), { minLength: 1, maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(chunks, fc.constantFrom('gzip' as const, 'deflate' as const), (parts, encoding) => {
       const encoder = new AnswerEncoder(encoding, 1024, false);
       const encoded = parts.map((part, index) => encoder.encode(new Uint8Array(part), index === parts.length - 1));
@@ -45,13 +45,13 @@ function byKernel(chunks: readonly Uint8Array[]): Buffer {
   );
 }
 
-test('the kernel compresses any bytes rightly, with repeats of all lengths and distances', () => {
+test('the kernel compresses any bytes rightly, with repeats of all lengths and distances', async () => {
   const words = fc.array(fc.uint8Array({ maxLength: 300, size: 'max' }), { minLength: 1, maxLength: 8 });
   const uses = fc.array(fc.tuple(fc.nat(), fc.nat(300), fc.oneof(fc.nat(3), fc.nat(33_000))), {
     maxLength: 60,
     size: 'max',
   });
-  fc.assert(
+  await fc.assert(
     fc.property(words, uses, fc.nat(), (all, used, cut) => {
       const whole = Buffer.concat(
         used.flatMap(([word, length, gap]) => [

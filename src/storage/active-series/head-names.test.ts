@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { loadTestModule } from '../../../test/fixtures/wasm/modules.ts';
 import { mib } from '../../base/index.ts';
 import { encodeLabels, Labels } from '../../model/index.ts';
@@ -14,7 +14,7 @@ const head = new Lanes(module, { lanesCount: 4, bytesMax: 64 * mib });
 const reader = new LanesReader(module, head.memories);
 const register = (labels: Uint8Array): number => head.register(labels, pages.fingerprint(labels));
 
-test('each series has the name that its labels give, whichever were asked before', () => {
+test('each series has the name that its labels give, whichever were asked before', async () => {
   const names = new HeadNames(reader);
   const labelSets = fc.record({
     Zone: fc.constantFrom('', '', 'a', 'z'.repeat(300)),
@@ -24,7 +24,7 @@ test('each series has the name that its labels give, whichever were asked before
     __value_kind__: fc.constantFrom('', '', 'histogram', 'start'),
     job: fc.constantFrom('', 'timbala', 'node'),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(labelSets, (given) => {
       const labels = encodeLabels(Labels.of(given));
       const { tenant, metric, isCounted } = new SeriesName().read(labels);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeLabels, kindOf, Labels, tenantOf } from '../../model/index.ts';
 import { SeriesName } from './series-name.ts';
 
@@ -14,9 +14,9 @@ const labelSets = fc.record({
   job: oneOf('', 'timbala', 'node'),
 });
 
-test('tenant and metric are those of the labels, whatever was read before', () => {
+test('tenant and metric are those of the labels, whatever was read before', async () => {
   const name = new SeriesName();
-  fc.assert(
+  await fc.assert(
     fc.property(
       labelSets,
       labelSets,

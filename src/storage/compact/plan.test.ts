@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { dayMs, gib, hourMs, mib, minuteMs } from '../../base/index.ts';
 import { encodeLabels, Labels } from '../../model/index.ts';
 import type { PartEntry } from '../manifest/manifest-edit.ts';
@@ -130,10 +130,10 @@ suite('merge planning', () => {
     assert.deepEqual(plan([main, small], { eager: true })?.toSorted(), [main.id, small.id].toSorted());
   });
 
-  test('no large part is rewritten for a small one, whatever their levels, also if a window has several', () => {
+  test('no large part is rewritten for a small one, whatever their levels, also if a window has several', async () => {
     const timeMs = nowMs - 100 * dayMs;
     const sized = fc.record({ level: fc.nat(3), sizeBytes: fc.nat(34).map((bits) => 2 ** bits) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(sized, { maxLength: 40 }), (made) => {
         const parts = made.map(({ level, sizeBytes }) => part(timeMs, level, sizeBytes));
         const sizes = parts.filter(({ id }) => plan(parts)?.includes(id)).map(({ sizeBytes }) => sizeBytes);
@@ -170,9 +170,9 @@ suite('merge planning', () => {
     assert.deepEqual(plan([lone], { mustRewrite: () => true }), [lone.id]);
   });
 
-  test('no merge exceeds its size limit, and planning comes to an end, whatever ranges the parts have', () => {
+  test('no merge exceeds its size limit, and planning comes to an end, whatever ranges the parts have', async () => {
     const bounds = fc.subarray(['b', 'c', 'd', 'e'].map(bound));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(80), fc.nat(3), fc.integer({ min: 1, max: 40 }), bounds), { maxLength: 60 }),
         fc.boolean(),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeLabels, Labels, Matcher, type MatchOperator } from '../../model/index.ts';
 import { Head, HeadReader } from '../../wasm/index.ts';
 import { loadTestModule } from '../../../test/fixtures/wasm/modules.ts';
@@ -33,8 +33,8 @@ const matcherArbitrary = fc
   )
   .map(([name, operator, value]) => new Matcher(name, operator, value));
 
-test('select returns exactly the series that the matchers match, also after more series were added', () => {
-  fc.assert(
+test('select returns exactly the series that the matchers match, also after more series were added', async () => {
+  await fc.assert(
     fc.property(
       fc.array(labelsArbitrary, { maxLength: 40, size: 'max' }),
       fc.array(labelsArbitrary, { maxLength: 40, size: 'max' }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { mib } from '../../base/index.ts';
 import { ByteInterner } from './byte-interner.ts';
 
@@ -9,8 +9,8 @@ const someBytes = fc
   .tuple(fc.nat(5), fc.constantFrom(1, 2, 300, 5000, 100_000, 500_000))
   .map(([byte, length]) => new Uint8Array(length).fill(byte));
 
-test('equal strings get the same number, which returns the string', () => {
-  fc.assert(
+test('equal strings get the same number, which returns the string', async () => {
+  await fc.assert(
     fc.property(fc.array(someBytes, { maxLength: 60, size: 'max' }), (strings) => {
       const interner = new ByteInterner(1);
       const numbers = new Map<string, number>();

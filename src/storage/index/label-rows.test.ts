@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeLabels, Labels } from '../../model/index.ts';
 import { compareLabelBytes, LabelRows } from './label-rows.ts';
 
@@ -10,8 +10,8 @@ const someText = fc.oneof(
 );
 const someLabels = fc.dictionary(someText, someText, { maxKeys: 5 }).map((entries) => Labels.of(entries));
 
-test('label bytes sort in the order of labels', () => {
-  fc.assert(
+test('label bytes sort in the order of labels', async () => {
+  await fc.assert(
     fc.property(someLabels, someLabels, (a, b) => {
       const order = compareLabelBytes(encodeLabels(a), encodeLabels(b));
       assert.equal(Math.sign(order), Math.sign(Labels.compare(a, b)));
@@ -39,10 +39,10 @@ function checkedRows(list: readonly Labels[]): LabelRows {
 const numbered = (values: readonly unknown[]): Labels =>
   Labels.of(Object.fromEntries(values.map((value, i) => [`l${100 + i}`, String(value)])));
 
-test('rows return the pairs of every series', () => {
+test('rows return the pairs of every series', async () => {
   const manyLabels = fc.array(fc.boolean(), { minLength: 26, maxLength: 60, size: 'max' }).map(numbered);
   const lists = fc.array(fc.oneof(someLabels, manyLabels), { minLength: 1, maxLength: 40 });
-  fc.assert(fc.property(lists, (list) => void checkedRows(list)));
+  await fc.assert(fc.property(lists, (list) => void checkedRows(list)));
 });
 
 test('labels that a series shares with its neighbour take no memory, also after one that differs', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LabelWalk } from './label-walk.ts';
 
 const unreadable = 7;
@@ -16,8 +16,8 @@ function walkWith(written: number[] = []): (row: readonly number[]) => number[] 
   return (row) => [...walk.bytesOf(Uint32Array.of(unreadable, ...row, unreadable), 1, 1 + row.length)];
 }
 
-test('a series gets the bytes of its pairs, also after one that could not be read', () => {
-  fc.assert(
+test('a series gets the bytes of its pairs, also after one that could not be read', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(fc.constantFrom(0, 0, 1, 1, 2, 4, unreadable), { maxLength: 5 })), (rows) => {
       const bytesOf = walkWith();
       for (const row of rows) {

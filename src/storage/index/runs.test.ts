@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { allRuns, countOf, expand, intersect, noRuns, type Runs, subtract, unite } from './runs.ts';
 
 const limit = 200;
@@ -15,8 +15,8 @@ function runsOf(list: readonly number[]): Runs {
   return Uint32Array.from(runs);
 }
 
-test('runs behave like sets of positions', () => {
-  fc.assert(
+test('runs behave like sets of positions', async () => {
+  await fc.assert(
     fc.property(positions, positions, positions, (a, b, c) => {
       const [setB, runsA, runsB, runsC] = [new Set(b), runsOf(a), runsOf(b), runsOf(c)];
       assert.deepEqual([...expand(runsA)], a);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { hourMs, mib } from '../../base/index.ts';
 import { compareUtf8, Labels, Matcher, type MatchOperator } from '../../model/index.ts';
 import { type Part, PartCaches } from '../part/index.ts';
@@ -63,8 +63,8 @@ const someMatcher = fc.oneof(
   fc.tuple(fc.oneof(someName, fc.constant('missing')), fc.constantFrom<MatchOperator>('=~', '!~'), someRegex),
 );
 
-test('select, labelNames and labelValues agree with a test of every series', () => {
-  fc.assert(
+test('select, labelNames and labelValues agree with a test of every series', async () => {
+  await fc.assert(
     fc.property(
       fc.array(someLabels, { minLength: 1, maxLength: 60 }),
       fc.array(fc.array(someMatcher, { maxLength: 4 }), { minLength: 1, maxLength: 8 }),

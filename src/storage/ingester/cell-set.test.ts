@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { partitionsCount, windowMs } from '../../base/index.ts';
 import { CellSet } from './cell-set.ts';
 
@@ -11,8 +11,8 @@ const cells = fc
   .tuple(windows, fc.constantFrom(0, 1, 32_768, 65_535))
   .map(([window, partition]) => window * partitionsCount + partition);
 
-test('the set has exactly the cells that were added, each once, in windows of any time', () => {
-  fc.assert(
+test('the set has exactly the cells that were added, each once, in windows of any time', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(cells)), (batches) => {
       const set = new CellSet();
       for (const batch of batches) set.add(Float64Array.from(batch));

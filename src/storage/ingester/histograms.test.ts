@@ -1,7 +1,7 @@
 // The wire kernel's conversion of histograms against sent-histogram.ts, which decides what is valid and what its bytes are.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteWriter, hasCode, SeededRandom } from '../../base/index.ts';
 import { customBoundsSchema, encodeHistogram, type NativeHistogram, standInBitsOf } from '../../model/index.ts';
 import { countingHistograms } from '../../../test/fixtures/model/histograms.ts';
@@ -81,8 +81,8 @@ const valid = fc
     return { ...layout, sum, count, hasFloatCounts: false, isReset: hint === 1, isGauge: hint === 3 };
   });
 
-test('the kernel converts all valid histograms with integer counts, to the same bytes and stand-ins', () => {
-  fc.assert(
+test('the kernel converts all valid histograms with integer counts, to the same bytes and stand-ins', async () => {
+  await fc.assert(
     fc.property(fc.array(valid, { minLength: 1, maxLength: 3 }), (histograms) => {
       const sent = decoded(...histograms.map((each) => encodeHistogramMessage(each, 5)));
       assert.equal(sent.filter(isEqual).length, histograms.length);
@@ -105,7 +105,7 @@ const double = (field: number, value: number): Uint8Array =>
 /** A varint of ten bytes with a bit beyond the 64th, which only one of the readers drops. */
 const overlong = (value: number): number[] => [value | 128, ...Array<number>(8).fill(128), 2];
 
-test('of any fields in any order, the kernel converts only what TypeScript accepts', () => {
+test('of any fields in any order, the kernel converts only what TypeScript accepts', async () => {
   const small = fc.integer({ min: -1, max: 2 });
   const doubles = fc.constantFrom(0, -0, 1, 2, NaN, Infinity, -Infinity);
   const fields = fc.oneof(
@@ -139,7 +139,7 @@ test('of any fields in any order, the kernel converts only what TypeScript accep
   let convertedCount = 0;
   // A sum of NaN and a large count make valid what the buckets do not add up to.
   const lenient = fc.constantFrom([], [double(3, NaN), varintField(1, 9)]);
-  fc.assert(
+  await fc.assert(
     fc.property(lenient, fc.array(fields, { maxLength: 4 }), (first, others) => {
       if (isConverted(Buffer.concat([...first, ...others]))) convertedCount++;
     }),
@@ -164,8 +164,8 @@ test('the kernel leaves alone spans that overlap, and negative buckets beside cu
   assert.deepEqual([0, customBoundsSchema].map(negative).map(isConverted), [true, false]);
 });
 
-test('of damaged messages, the kernel converts only what TypeScript accepts', () => {
-  fc.assert(
+test('of damaged messages, the kernel converts only what TypeScript accepts', async () => {
+  await fc.assert(
     fc.property(
       valid,
       damage,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { hourMs, mib, minuteMs, yearMs } from '../../base/index.ts';
 import type { MetricMetadata } from '../../wasm/index.ts';
 import { defaultIngesterLimits } from './limits.ts';
@@ -113,7 +113,7 @@ test('members send each other little beyond what differs, in replies of limited 
   assert.equal(helpOf(empty), 'one more');
 });
 
-test('stores become equal after any writes and exchanges, also at their limits', () => {
+test('stores become equal after any writes and exchanges, also at their limits', async () => {
   const step = fc.record({
     node: fc.nat(2),
     pulled: fc.option(fc.nat(2), { freq: 3 }),
@@ -121,7 +121,7 @@ test('stores become equal after any writes and exchanges, also at their limits',
     help: fc.constantFrom('', 'x', 'y', '\uFEFFé', 'z'.repeat(300)),
     hour: fc.nat(5),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
       const stores = [0, 1, 2].map(() => new MetadataStore({ metadataEntriesMax: 5, metadataBytesMax: 1800 }));
       const at = (node: number): MetadataStore => stores[node] as MetadataStore;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { customBoundsSchema, encodeHistogram, type NativeHistogram } from '../../model/index.ts';
 import { applyDamage, bytesField, damage, varintField } from '../../../test/fixtures/wasm/wire-requests.ts';
 import { encodeHistogramMessage } from '../../wire/index.ts';
@@ -66,9 +66,9 @@ test('invalid histograms are refused with the reason', () => {
   for (const [bytes, reason] of cases) assert.throws(() => readSentHistogram(bytes), reason);
 });
 
-test('a damaged message is refused with HISTOGRAM_INVALID or read as a valid histogram', () => {
+test('a damaged message is refused with HISTOGRAM_INVALID or read as a valid histogram', async () => {
   const messages = [plain, { ...plain, hasFloatCounts: true }].map((one) => encodeHistogramMessage(one, 5));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...messages), damage, (message, steps) => {
       try {
         encodeHistogram(readSentHistogram(applyDamage(message, steps)));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { testSeeds } from '../../../test/support/seeds.ts';
 import { SeededRandom, secondMs } from '../../base/index.ts';
 import type { Clock, Random } from '../../ports/index.ts';
@@ -263,7 +263,7 @@ suite('WAL', () => {
     }
     await writer.endGeneration();
     const segments = listSegments(disk, 0);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(segments.length - 1), fc.nat(460), fc.boolean(), (index, offset, truncate) => {
         const damaged = disk.afterCrash(undefined);
         const path = segments[index]?.path ?? '';

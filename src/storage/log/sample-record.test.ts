@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { SeriesBody } from '../../wasm/index.ts';
 import { joinSampleRecord, splitSampleRecord } from './sample-record.ts';
 
 const samples = Uint8Array.of(1, 2, 3);
 
-test('histograms and exemplars are stored with their samples, and a record without any is unchanged', () => {
+test('histograms and exemplars are stored with their samples, and a record without any is unchanged', async () => {
   assert.equal(joinSampleRecord(samples, []), samples);
   assert.deepEqual(splitSampleRecord(samples), { samples, bodies: [] });
   const body = fc.record({
@@ -14,7 +14,7 @@ test('histograms and exemplars are stored with their samples, and a record witho
     timestampMs: fc.maxSafeInteger(),
     encoded: fc.uint8Array(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(body, { minLength: 1 }), fc.nat(), (bodies, cut) => {
       const record = joinSampleRecord(samples, bodies);
       const split = splitSampleRecord(record);

@@ -2,7 +2,7 @@
 // or fail with a DECODE error, in limited time and memory.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SimDisk } from '../../../sim/disk.ts';
 import { hourMs, TimbalaError } from '../../base/index.ts';
 import { Labels, SampleBuffer } from '../../model/index.ts';
@@ -86,7 +86,7 @@ function damaged(payload: Uint8Array, damage: readonly (readonly [number, number
   return copy;
 }
 
-test('decoders of leaves survive any contents', () => {
+test('decoders of leaves survive any contents', async () => {
   const disk = new SimDisk();
   writeSample(disk);
   const blocks = [...readBlocks(disk, 'part/pages'), ...readBlocks(disk, 'part/index')];
@@ -104,13 +104,13 @@ test('decoders of leaves survive any contents', () => {
   };
   for (const { kind, payload } of blocks) {
     if (!decoders.has(kind)) continue;
-    fc.assert(
+    await fc.assert(
       fc.property(someDamage, fc.nat(payload.length), (damage, length) => {
         attempt(kind, damaged(payload, damage));
         attempt(kind, payload.subarray(0, length));
       }),
     );
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => attempt(kind, bytes)));
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => attempt(kind, bytes)));
   }
 });
 
@@ -125,11 +125,11 @@ class DamagedFile extends BlockFile {
   }
 }
 
-test('damaged frames, columns and rows with valid checksums give PART_CORRUPT or some samples', () => {
+test('damaged frames, columns and rows with valid checksums give PART_CORRUPT or some samples', async () => {
   const disk = new SimDisk();
   writeSample(disk);
   let corruptCount = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(blockKind.frame, blockKind.columns, blockKind.timelines, blockKind.tiles, blockKind.series),
       fc.array(fc.tuple(fc.nat(600), fc.nat(255)), { minLength: 1, maxLength: 3 }),

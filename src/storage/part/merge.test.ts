@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SimDisk } from '../../../sim/disk.ts';
 import { dayMs, hourMs } from '../../base/index.ts';
 import { compareValueBits, Labels } from '../../model/index.ts';
@@ -48,9 +48,9 @@ function open(disk: SimDisk, name: string): Part {
   return openPart(disk, name, kernel, new PartCaches());
 }
 
-test('a merge gives the union by the merge order, whatever the inputs and their order are', () => {
+test('a merge gives the union by the merge order, whatever the inputs and their order are', async () => {
   const someParts = fc.array(fc.array(someSample, { minLength: 1, maxLength: 60 }), { minLength: 1, maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(someParts, fc.option(fc.tuple(fc.nat(6), fc.nat(300), fc.nat(100))), (all, deleted) => {
       const disk = new SimDisk();
       const names = all.map((samples, n) => {

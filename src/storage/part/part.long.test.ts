@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SimDisk } from '../../../sim/disk.ts';
 import { dayMs, hasCode, hourMs, kib, mib, secondMs } from '../../base/index.ts';
 import { Labels, Matcher, SampleBuffer } from '../../model/index.ts';
@@ -104,8 +104,8 @@ const anySeries = fc.array(
   { minLength: 1, maxLength: 12 },
 );
 
-test('reading a range returns exactly the samples from its start to its end', () => {
-  fc.assert(
+test('reading a range returns exactly the samples from its start to its end', async () => {
+  await fc.assert(
     fc.property(
       anySeries,
       fc.array(fc.tuple(fc.nat(16_000_000), fc.nat(16_000_000)), { minLength: 1 }),

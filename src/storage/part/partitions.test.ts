@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SimDisk } from '../../../sim/disk.ts';
 import { BlockFile, BlockFileWriter, blockKind } from '../index/block-file.ts';
 import { BlockTree } from '../index/block-tree.ts';
@@ -31,9 +31,9 @@ function check(all: readonly number[], tree: BlockTree<PartitionsLeaf>, wanted: 
   assert.deepEqual([...findPositions(tree, Uint32Array.from(asked))], expected);
 }
 
-test('finds the positions of the series in any partitions', () => {
+test('finds the positions of the series in any partitions', async () => {
   const partition = fc.oneof(fc.nat(4), fc.nat(65_535), fc.constant(65_535));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(partition, { minLength: 1, maxLength: 60 }), fc.array(partition), (all, others) => {
       check(all, treeOf(all), [...others, ...all.slice(0, 7)]);
     }),

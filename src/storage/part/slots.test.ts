@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { dayMs, hourMs, lowerBound, minuteMs, secondMs } from '../../base/index.ts';
 import { pageSamplesMax } from '../../wasm/index.ts';
 import { chooseSlotWidth, slotStartMs, slotWidthsMs, stripeOf, stripeWidthMs } from './slots.ts';
@@ -26,9 +26,9 @@ test('the slot width depends on the density of the samples', () => {
   assert.equal(widthOf([5], 32 * dayMs), 32 * dayMs);
 });
 
-test('no slot of the chosen width holds more than a page, but one of the next width would', () => {
+test('no slot of the chosen width holds more than a page, but one of the next width would', async () => {
   const gaps = fc.array(fc.constantFrom(1, 2, 500, 1000, 15_000, 3_600_000), { minLength: 1, maxLength: 60 });
-  fc.assert(
+  await fc.assert(
     fc.property(gaps, fc.integer({ min: 1, max: 400 }), (pattern, repeats) => {
       const timestamps: number[] = [];
       let at = 1_700_000_000_000;
@@ -59,8 +59,8 @@ test('windows have at most sixteen stripes', () => {
   assert.equal(stripeOf(25, 0, 10), 2);
 });
 
-test('lowerBound finds the first timestamp that is not before the given time', () => {
-  fc.assert(
+test('lowerBound finds the first timestamp that is not before the given time', async () => {
+  await fc.assert(
     fc.property(fc.uniqueArray(fc.nat(100)), fc.nat(100), (list, wanted) => {
       const sorted = Float64Array.from(list).sort();
       assert.equal(lowerBound(sorted, wanted), sorted.filter((time) => time < wanted).length);

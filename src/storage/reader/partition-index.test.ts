@@ -1,7 +1,7 @@
 import { holdsPartition } from '../../base/index.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PartitionIndex } from './partition-index.ts';
 
 test('finds the members of a partition among many', () => {
@@ -17,9 +17,9 @@ test('finds the members of a partition among many', () => {
   }
 });
 
-test('finds the members of a partition, in whatever pieces they were added', () => {
+test('finds the members of a partition, in whatever pieces they were added', async () => {
   const partition = fc.oneof(fc.nat(5), fc.nat(65_535), fc.constant(65_535));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(partition, { maxLength: 40 }), { maxLength: 8 }), (batches) => {
       const index = new PartitionIndex();
       for (const batch of batches) index.append(Uint16Array.from(batch));

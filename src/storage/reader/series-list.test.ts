@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { noCheck } from '../../base/index.ts';
 import { encodeLabels, Labels } from '../../model/index.ts';
 import { uniteFingerprints, uniteSeries } from './series-list.ts';
@@ -8,9 +8,9 @@ import { uniteFingerprints, uniteSeries } from './series-list.ts';
 const labelsOf = (number: number): Labels =>
   Labels.of({ __name__: 'm', a: ['', 'b', 'ab', 'a'.repeat(200)][number % 4] as string, b: 'x'.repeat(number >> 2) });
 
-test('a merged list has each label set once, in order, with all its places', () => {
+test('a merged list has each label set once, in order, with all its places', async () => {
   const source = fc.record({ numbers: fc.uniqueArray(fc.nat(30), { maxLength: 20 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(source, { maxLength: 5 }), (made) => {
       const sources = made.map(({ numbers }) => {
         const all = numbers.map(labelsOf).sort(Labels.compare);
@@ -35,9 +35,9 @@ test('a merged list has each label set once, in order, with all its places', () 
   );
 });
 
-test('a list by fingerprints has each one once, in order of first appearance, with all its places', () => {
+test('a list by fingerprints has each one once, in order of first appearance, with all its places', async () => {
   const fingerprintOf = (number: number): Uint8Array => new Uint8Array(16).fill(255 - number);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.uniqueArray(fc.nat(30), { maxLength: 20 }), { maxLength: 5 }), (made) => {
       const sources = made.map((numbers) => ({
         seriesCount: numbers.length,

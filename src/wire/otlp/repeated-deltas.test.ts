@@ -1,7 +1,7 @@
 // Deltas of one series and millisecond. test/node/otlp.long.test.ts has exponential histograms, and what a node then answers.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { mib } from '../../base/index.ts';
 import { usualOtlpSettings } from './settings.ts';
 import {
@@ -21,7 +21,7 @@ const deltas = (kind: string, ...points: Json[]): Json => ({
 });
 const sumOf = (kind: string, ...points: Json[]): string[] => samplesOf(otlpJson({}, [deltas(kind, ...points)]));
 
-test('each series and millisecond gets one sample, the sum of its deltas, however the request spells them', () => {
+test('each series and millisecond gets one sample, the sum of its deltas, however the request spells them', async () => {
   const delta = fc.record({
     name: fc.constantFrom('a.b', 'a_b', 'c'),
     id: fc.constantFrom('1', '2'),
@@ -30,7 +30,7 @@ test('each series and millisecond gets one sample, the sum of its deltas, howeve
     isJobOfResource: fc.boolean(),
     isReversed: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(delta, { maxLength: 30, size: 'max' }), (all) => {
       const sums = new Map<string, number>();
       const resourceMetrics = all.map(({ name, id, nanoseconds, value, isJobOfResource, isReversed }) => {

@@ -1,7 +1,7 @@
 // The translation of data points. test/differential/otlp.long.test.ts compares it with a real Prometheus.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { kib, mib } from '../../base/index.ts';
 import { protobufOfJson } from './json.ts';
 import { LabelCache } from './label-cache.ts';
@@ -223,7 +223,7 @@ test('integers that JSON has as numbers keep their digits', () => {
   }
 });
 
-test('damaged requests are either refused or read', () => {
+test('damaged requests are either refused or read', async () => {
   const whole = protobufOfJson(
     otlpJson({ ...shop, a: 'b' }, [
       gauge({ ...time, asInt: 1, attributes: attributesOf({ c: 'd' }) }),
@@ -242,7 +242,7 @@ test('damaged requests are either refused or read', () => {
     }
   };
   for (let length = 0; length < whole.length; length++) read(whole.subarray(0, length));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.nat(whole.length - 1), fc.nat(255)), { minLength: 1, maxLength: 4 }),
       (changes) => {
@@ -252,7 +252,7 @@ test('damaged requests are either refused or read', () => {
       },
     ),
   );
-  fc.assert(fc.property(fc.uint8Array(), read));
+  await fc.assert(fc.property(fc.uint8Array(), read));
 });
 
 test('the null that JavaScript writes for NaN and the infinities never becomes 0', () => {

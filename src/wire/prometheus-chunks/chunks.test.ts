@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeHistogram, type NativeHistogram, SampleBuffer } from '../../model/index.ts';
 import {
   decodeHistogramChunk,
@@ -131,10 +131,10 @@ const bits = fc.oneof(
   fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }).map((value) => value.toString(16).padStart(16, '0')),
 );
 
-test('floats survive a round trip, in chunks of at most 120 samples', () => {
+test('floats survive a round trip, in chunks of at most 120 samples', async () => {
   const decoder = new FloatChunkDecoder();
   const encoder = new FloatChunkEncoder();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(gap, bits), { maxLength: 300 }), (drawn) => {
       const timesMs = times(drawn.map(([each]) => each));
       const rows = drawn.map(([, value], i): [number, string] => [timesMs[i] as number, value]);
@@ -182,10 +182,10 @@ const histogram: fc.Arbitrary<NativeHistogram> = fc
     return { ...drawn, count, customBounds: [] };
   });
 
-test('histograms survive a round trip, and no counter decreases within a chunk', () => {
+test('histograms survive a round trip, and no counter decreases within a chunk', async () => {
   // Repeats some histograms, as for a counter that does not change.
   const sample = fc.tuple(gap, fc.option(histogram, { nil: undefined, freq: 5 }), fc.integer({ min: 1, max: 3 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(sample, { maxLength: 12 }), (drawn) => {
       const repeated = drawn.flatMap(([each, value, count]) => Array.from({ length: count }, () => ({ each, value })));
       const timesMs = times(repeated.map(({ each }) => each));
@@ -206,11 +206,11 @@ test('histograms survive a round trip, and no counter decreases within a chunk',
   );
 });
 
-test('a series of floats and histograms becomes chunks in time order', () => {
+test('a series of floats and histograms becomes chunks in time order', async () => {
   const encoder = new SeriesEncoder();
   const decoder = new FloatChunkDecoder();
   const kind = fc.oneof(bits, histogram, fc.constant('7ff0000000000002'));
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(kind, fc.oneof(fc.integer({ min: 1, max: 130 }), fc.constant(1205))), { maxLength: 6 }),
       (drawn) => {
@@ -245,8 +245,8 @@ test('a series of floats and histograms becomes chunks in time order', () => {
   );
 });
 
-test('damaged chunks give an error or other samples', () => {
-  fc.assert(
+test('damaged chunks give an error or other samples', async () => {
+  await fc.assert(
     fc.property(fc.constantFrom(...golden), fc.nat(), fc.nat(255), fc.boolean(), (chunk, at, byte, isCut) => {
       const whole = Buffer.from(chunk.data, 'base64');
       const position = at % whole.length;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fma } from './fma.ts';
 import * as mathematics from './index.ts';
 import { log1p } from './logarithms.ts';
@@ -45,14 +45,14 @@ function scaled(value: number): bigint {
   );
 }
 
-test('fma rounds once', () => {
+test('fma rounds once', async () => {
   const factor = fc.double({ min: -1e6, max: 1e6, noNaN: true }).filter((x) => x === 0 || Math.abs(x) > 1e-6);
   // Terms as large as the product. With some of them, the sum is half-way between two floats.
   const term = fc.oneof(
     factor,
     fc.tuple(fc.integer(), fc.integer({ min: -40, max: 40 })).map(([n, e]) => n * 2 ** e),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(factor, factor, term, (a, b, c) => {
       const exact = scaled(a) * scaled(b) + (scaled(c) << 200n);
       const product = fma(a, b, c);
@@ -77,8 +77,8 @@ test('powers of integers equal repeated multiplication', () => {
   assert.equal(pow(1e-160, 2), 1e-320);
 });
 
-test('log is the inverse of exp', () => {
-  fc.assert(
+test('log is the inverse of exp', async () => {
+  await fc.assert(
     fc.property(fc.double({ min: -700, max: 700, noNaN: true }), (x) => {
       assert.ok(Math.abs(log(exp(x)) - x) <= 1e-13 * Math.max(1, Math.abs(x)));
     }),
