@@ -117,7 +117,7 @@ function connecting(agent: Agent, isSecure = false): Agent {
     const host = options.host ?? '';
     if (!whileWanted || (!tunnel && isIP(host))) return own(options);
     const signal = whileWanted();
-    const finish = (socket: Socket): void => done(null, socket.setTimeout(timeout));
+    const finish = (socket: Socket): void => done(null, allowEarlyBytes(socket).setTimeout(timeout));
     const fail = (error: Error): void => done(signal.aborted ? signal.reason : error);
     (tunnel?.(signal) ?? connectByName(host, { ...options, timeout: 0 } as TcpNetConnectOpts, signal))
       .then((socket) => (isSecure ? (own({ ...options, socket } as RequestOptions) as Socket) : socket))
@@ -125,6 +125,22 @@ function connecting(agent: Agent, isSecure = false): Agent {
     return undefined;
   };
   return agent;
+}
+
+/**
+ * Node fails a request whose socket has unread bytes, because on a used connection they would be taken for its answer. On a new one,
+ * they are the TLS handshake, or come from a server that does not wait for the request. Node exempts only a socket that is still
+ * connecting, and has no option for this, so its first check is answered here.
+ */
+function allowEarlyBytes(socket: Socket): Socket {
+  const { _handle: handle } = socket as Socket & { _handle: { hasPendingRead?: () => boolean } | null };
+  if (handle) {
+    handle.hasPendingRead = () => {
+      delete handle.hasPendingRead;
+      return false;
+    };
+  }
+  return socket;
 }
 
 function toProxy({ origin }: ChosenProxy, tls: Route['tls']): ConnectionOptions {
