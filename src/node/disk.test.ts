@@ -106,11 +106,14 @@ test('this version and those that lock only the file exclude each other', { skip
 test('free space is counted in blocks, also where the file system prefers larger transfers', () => {
   const found = run(`
     const { syncBuiltinESMExports } = await import('node:module');
-    fs.statfsSync = () => ({ bavail: 10, bsize: 2 ** 20, frsize: 4096 });
-    syncBuiltinESMExports();
-    console.log(disk.freeBytes());
+    const freeBytesOf = (sizes) => {
+      fs.statfsSync = () => ({ bavail: 10, ...sizes });
+      syncBuiltinESMExports();
+      return disk.freeBytes();
+    };
+    console.log(JSON.stringify([freeBytesOf({ bsize: 2 ** 20, frsize: 4096 }), freeBytesOf({ bsize: 512 })]));
   `);
-  assert.equal(found, 40_960);
+  assert.deepEqual(found, [40_960, 5120]);
 });
 
 test('without flock, a process holds the lock only while it has the file open', { skip: !isLinux }, () => {
