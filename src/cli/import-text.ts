@@ -1,5 +1,5 @@
 // `timbala import FILE`: sends the samples of a text file to a running node, and shows the progress.
-import { errorMessage, mib, TimbalaError } from '../base/index.ts';
+import { errorFields, mib, TimbalaError } from '../base/index.ts';
 import { checkingAge, type ImportedText, importText, type TextFinding } from '../import/index.ts';
 import { type InputFile, scratchDisk } from '../node/index.ts';
 import type { DiskFile } from '../ports/index.ts';
@@ -87,7 +87,7 @@ function openScratch(): DiskFile {
   try {
     return scratchDisk().open('samples', 'create');
   } catch (cause) {
-    const what = `a large import needs a temporary file, with 16 bytes for each sample: ${errorMessage(cause)}`;
+    const what = `a large import needs a temporary file, with 16 bytes for each sample: ${errorFields(cause).what}`;
     throw new TimbalaError('IMPORT_REFUSED', `${what}. Set TMPDIR to a directory with room, and import again`, {
       cause,
     });

@@ -1,4 +1,5 @@
 // Kills `timbala import`, or a member, at seeded moments of an import of blocks. The same command must then finish the job.
+// So must a command that has no temporary directory.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -46,9 +47,9 @@ function writeBlocks(path: string, seed: number): number[] {
   });
 }
 
-function startImport(path: string) {
+function startImport(path: string, env = process.env) {
   const [node, script] = programOf(repositoryRoot);
-  const child = spawn(node, [script, 'import', path, `--http-addr=${url}`], { stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(node, [script, 'import', path, `--http-addr=${url}`], { stdio: ['ignore', 'pipe', 'pipe'], env });
   const run = { child, told: '', ended: once(child, 'close') };
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text: Buffer) => (run.told += text.toString()));
   return run;
@@ -112,3 +113,11 @@ for (const [seed, victim] of [
     }
   });
 }
+
+test('without a writable TMPDIR, blocks go by remote write, and the command says why', async () => {
+  const path = join(directory, 'without-scratch');
+  writeBlocks(path, 12);
+  const run = startImport(path, { ...process.env, TMPDIR: join(directory, 'missing') });
+  assert.deepEqual(await run.ended, [0, null], run.told);
+  assert.match(run.told, /by remote write.*missing.*set TMPDIR.*Imported: 153,600 samples in 8 blocks/s);
+});
