@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
+import { queryObjects } from 'node:v8';
 import { hashSync } from 'bcryptjs';
 import { SimClock } from '../../../sim/clock.ts';
 import { guardsWith } from '../../../test/fixtures/server/guards.ts';
@@ -13,6 +14,7 @@ import type { HttpAnswer, HttpRequest } from '../../ports/index.ts';
 import type { ThreadPorts } from '../ground/role.ts';
 import { route } from '../ground/route.ts';
 import { InlineWorkers } from '../inline-workers.ts';
+import { AdmittedRequests } from './admitted-requests.ts';
 import { guarded } from './middleware.ts';
 
 const { parseWebConfig } = await loadWebConfig();
@@ -117,3 +119,14 @@ const table: readonly (readonly [string, Change, string])[] = [
 for (const [what, change, expected] of table)
   test(`${what} ends exactly the queries that it concerns`, async () =>
     assert.equal(await outcomeOf(change), expected));
+
+test('a released entry does not keep its request in memory', () => {
+  class Request {
+    review = async (): Promise<undefined> => void this;
+  }
+  const admitted = new AdmittedRequests().add(new Request().review, 0);
+  assert.equal(queryObjects(Request, { format: 'count' }), 1);
+  admitted.release();
+  assert.equal(queryObjects(Request, { format: 'count' }), 0);
+  assert.equal(admitted.refusal, undefined);
+});

@@ -15,8 +15,7 @@ export class AdmittedRequests {
   readonly #all = new Set<AdmittedRequest>();
 
   add(review: Review, judgedAtCount: number): AdmittedRequest {
-    const admitted: AdmittedRequest = new AdmittedRequest(review, () => this.#all.delete(admitted));
-    this.#all.add(admitted);
+    const admitted = new AdmittedRequest(review, this.#all);
     if (judgedAtCount !== this.changesCount) admitted.review();
     return admitted;
   }
@@ -28,21 +27,31 @@ export class AdmittedRequests {
 }
 
 export class AdmittedRequest {
-  readonly release: () => void;
   /** Undefined unless it has been judged again. Never rejects. */
   reviewed: Promise<void> | undefined;
-  readonly #review: Review;
+  readonly #all: Set<AdmittedRequest>;
+  #review: Review | undefined;
   readonly #onEnd: (() => void)[] = [];
   #refusal: Refusal | undefined;
 
-  constructor(review: Review, release: () => void) {
+  constructor(review: Review, all: Set<AdmittedRequest>) {
     this.#review = review;
-    this.release = release;
+    this.#all = all.add(this);
+  }
+
+  /**
+   * It also lets go of the request. A Set that changes all the time replaces its table, and V8 keeps the entries of the old tables until
+   * a full collection. They would take every request along into the old generation.
+   */
+  release(): void {
+    this.#all.delete(this);
+    this.#review = undefined;
+    this.#onEnd.length = 0;
   }
 
   review(): void {
     const judge = async (): Promise<void> => {
-      this.#refusal ??= await this.#review();
+      this.#refusal ??= await this.#review?.();
       if (this.#refusal) for (const callback of this.#onEnd.splice(0)) callback();
     };
     this.reviewed = (this.reviewed?.then(judge) ?? judge()).catch(reportIfBug);
@@ -67,7 +76,7 @@ export class AdmittedRequest {
   /** Releases the request when its response is complete. A stream is cut if the access ends before that. */
   following(answer: HttpAnswer, request: HttpRequest): HttpAnswer {
     if (!isStream(answer.body)) return (this.release(), answer);
-    request.onDisconnect(this.release);
+    request.onDisconnect(() => this.release());
     return { ...answer, body: this.#whileAdmitted(answer.body) };
   }
 
