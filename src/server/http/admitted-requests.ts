@@ -40,8 +40,8 @@ export class AdmittedRequest {
   }
 
   /**
-   * It also lets go of the request. A Set that changes all the time replaces its table, and V8 keeps the entries of the old tables until
-   * a full collection. They would take every request along into the old generation.
+   * A released entry must not refer to its request. A Set that changes all the time replaces its table, and V8 keeps the entries of old
+   * tables until a full collection. They would take every request along into the old generation.
    */
   release(): void {
     this.#all.delete(this);
