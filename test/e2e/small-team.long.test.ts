@@ -109,13 +109,6 @@ suite('one node for a small team', { skip }, () => {
     );
   });
 
-  test('each token may do what the role says, and nobody else gets in', async () => {
-    assert.equal((await fetch(`http://${first.address}/api/v1/query?query=up`)).status, 401);
-    assert.match(await terminal.paste(query('up', 'grafana')), /"status":"success"/);
-    assert.match(await terminal.paste(query('up', 'sender')), /ROLE_MISSING/);
-    assert.match(await terminal.paste(`${ask('import/prometheus', 'grafana')} -d 'a 1'`), /ROLE_MISSING/);
-  });
-
   test('it scrapes, and receives from a script', async () => {
     await terminal.pasteUntil(next('query=up'), /"job":"node".*,"1"\]/);
     assert.match(await terminal.paste(next('task_success')), /"task":"trial".*,"0"\]/);
@@ -213,6 +206,15 @@ suite('one node for a small team', { skip }, () => {
     assert.match(await terminal.paste(`seq 21000 | sed 's/.*/spike{id="&"} 1/' | ${write}`), /SAMPLES_SKIPPED\D+1000 /);
     await terminal.paste(`echo 'calm 1' | ${write}`);
     assert.match(await terminal.paste(query('count(spike) + count(calm)')), /,"20001"\]/);
+  });
+
+  // A refused write is a problem on Status for ten minutes, and the tests above expect none.
+  test('each token may do what the role says, and nobody else gets in', async () => {
+    assert.equal((await fetch(`http://${first.address}/api/v1/query?query=up`)).status, 401);
+    assert.match(await terminal.paste(query('up', 'grafana')), /"status":"success"/);
+    assert.match(await terminal.paste(query('up', 'sender')), /ROLE_MISSING/);
+    assert.match(await terminal.paste(`${ask('import/prometheus', 'grafana')} -d 'a 1'`), /ROLE_MISSING/);
+    await terminal.pasteUntil(ask('status/problems'), /writes were refused .*: grafana with curl/);
   });
 
   test('no block of the page was left out', () => assert.deepEqual(unread, []));
