@@ -45,7 +45,7 @@ test('the problems of all members are listed, also those of the last release', a
   assert.deepEqual((await listed()).toSorted(), peers.toSorted());
   // Members share an entry if they offer the same remedy, whose words may differ between releases.
   const { problems } = await pageOf();
-  assert.ok(problems.length <= 2);
+  assert.ok(problems.some(({ nodes: names }) => peers.slice(0, 2).every((peer) => names.includes(peer))));
   for (const { what } of problems) assert.match(what, /There are alerting rules, but no Alertmanager is configured/);
 });
 

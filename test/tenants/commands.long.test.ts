@@ -29,7 +29,7 @@ test('commands act for one tenant', async (t) => {
     `# HELP orders_total Of ${value}.\norders_total ${value} ${Math.floor(Date.now() / 1000)}\n# EOF\n`;
   file('orders.om', history(7));
   file('shop.yml', 'groups: [{name: g, rules: [{record: "orders:sum", expr: sum(orders_total)}]}]');
-  await shell.run(command('timbala import orders.om --tenant'), {}, addressOf(first, 'root'));
+  await shell.run(command('timbala import orders.om --tenant'), {}, addressOf(first, 'proxy'));
   await shell.run(command('timbala rules sync shop.yml --tenant'), {}, addressOf(first, 'both'));
   const [other, rules] = [scratch.write('other.om', history(9)), join(shell.directory, 'shop.yml')];
   await timbala(['import', other], 0, addressOf(first, 'search'));
@@ -38,6 +38,7 @@ test('commands act for one tenant', async (t) => {
     [['import', other, '--tenant=shop'], 'operator', /TENANT_REFUSED: .* has no tenant; nothing was done/],
     [['import', other, '--tenant=shop'], 'search', /TENANT_REFUSED: .* has the tenants search/],
     [['import', other], 'both', /TENANT_NEEDED/],
+    [['import', other, '--tenant=shop'], 'sender', /needs the role read too/],
     [['rules', 'sync', rules], 'root', /--tenant is required/],
     [['export', '--format=jsonl', '--tenant=a b'], 'root', /expected 1 to 64 letters/],
   ];
