@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import { SimDisk } from '../../sim/disk.ts';
 import { importPorts } from '../../test/fixtures/import/ports.ts';
-import { putSeededBlocks, seededSpanMs } from '../../test/fixtures/import/seeded-blocks.ts';
+import { histogramChunks, putSeededBlocks, seededSpanMs } from '../../test/fixtures/import/seeded-blocks.ts';
 import { floatChunk, putBlock, type TestSample } from '../../test/fixtures/import/sources.ts';
 import { TestCluster } from '../../test/fixtures/server/cluster.ts';
 import {
@@ -249,6 +249,24 @@ test('a window that has other samples in one day goes as pieces in all other day
   await target.import(other, 'importer', 'shop');
   assert.match((await target.import(disk, 'admin', 'shop')).failure, /SAMPLES_DIFFER: .* for 1 sample/);
   assert.equal(target.samplesInPieces, (noisyCount * 29) / 30);
+});
+
+test('the progress counts the whole of a window that is stored, and the rest only when it is sent', async (t) => {
+  const [target, disk] = [await Target.start(t, 1), new SimDisk()];
+  for (const startMs of [windowStartMs, windowStartMs + dayMs, windowStartMs + 2 * dayMs]) {
+    const series = [
+      [{ __name__: 'load' }, floatChunk([[startMs, 2]])],
+      [{ __name__: 'latency' }, ...histogramChunks(new SeededRandom(1), [startMs])],
+    ] as const;
+    putBlock(disk, { startMs, endMs: startMs + hourMs, series });
+  }
+  const progressOf = async (user: User, tenant: string) =>
+    (await target.import(disk, user, tenant)).told.match(/\d+ %, \d of 3 blocks, \d samples/g);
+  const lines = (...counts: number[]): string[] =>
+    counts.map((count, index) => `${Math.floor((100 * count) / 6)} %, ${index + 1} of 3 blocks, ${count} samples`);
+  assert.deepEqual(await progressOf('admin', 'pieces'), lines(4, 5, 6));
+  assert.deepEqual(await progressOf('admin', 'pieces'), lines(6, 6, 6));
+  assert.deepEqual(await progressOf('importer', 'written'), lines(2, 4, 6));
 });
 
 test('while a member is away, blocks go by remote write, and the command says why', async (t) => {

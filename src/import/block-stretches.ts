@@ -3,7 +3,7 @@
 import { dayMs } from '../base/index.ts';
 import type { PieceWindow } from '../model/index.ts';
 import { type ImportedBlock, nothingImported } from './block-reading.ts';
-import { type BlockRest, importBlock } from './import-blocks.ts';
+import { type BlockRest, type BlockStretch, importBlock } from './import-blocks.ts';
 import type { Kinds } from './kinds.ts';
 import type { PlannedBlock } from './plan.ts';
 import type { Sending } from './series-sender.ts';
@@ -40,11 +40,11 @@ export class BlockStretches {
   readonly #sending: Sending;
   /** The blocks that are not reported yet, with what they have given, and until when. */
   readonly #open: Map<PlannedBlock, { readonly imported: ImportedBlock; readonly untilMs: number }>;
-  #openSamplesCount = 0;
+  #sentCount = 0;
   /** All earlier time is stored. */
   #untilMs = -Infinity;
 
-  /** `sending.onProgress` gets the samples of the blocks that are not reported yet. */
+  /** `sending.onProgress` gets the samples of all blocks that have gone by remote write so far. */
   constructor(source: ImportSource, blocks: readonly PlannedBlock[], kinds: Kinds, sending: Sending) {
     this.#source = source;
     this.#kinds = kinds;
@@ -85,23 +85,25 @@ export class BlockStretches {
     seen: ImportedBlock,
   ): Promise<ImportedBlock> {
     if (rest.whole.size + rest.histograms.size === 0) return nothingImported;
-    const sent = await importBlock(this.#source, { planned, window, rest }, this.#kinds, { send: this.#sending.send });
+    const sent = await this.#send({ planned, window, rest }, { send: this.#sending.send });
     return { ...sent, samplesCount: 0, ...(seen.damage.count > 0 && { damage: nothingImported.damage }) };
   }
 
   async *#sendUntil(endMs: number): Finished {
     const window = { startMs: this.#untilMs, endMs };
     if (window.startMs >= endMs) return;
-    const onProgress = (samplesCount: number): void =>
-      this.#sending.onProgress?.(this.#openSamplesCount + samplesCount);
-    for (const planned of blocksIn([...this.#open.keys()], window)) {
-      const imported = await importBlock(this.#source, { planned, window }, this.#kinds, {
-        ...this.#sending,
-        onProgress,
-      });
-      yield* this.#note(planned, imported, endMs);
-    }
+    for (const planned of blocksIn([...this.#open.keys()], window))
+      yield* this.#note(planned, await this.#send({ planned, window }, this.#sending), endMs);
     this.#untilMs = endMs;
+  }
+
+  #send(stretch: BlockStretch, sending: Sending): Promise<ImportedBlock> {
+    const before = this.#sentCount;
+    const onProgress = (samplesCount: number): void => {
+      this.#sentCount = before + samplesCount;
+      this.#sending.onProgress?.(this.#sentCount);
+    };
+    return importBlock(this.#source, stretch, this.#kinds, { ...sending, onProgress });
   }
 
   *#note(
@@ -113,13 +115,10 @@ export class BlockStretches {
       imported: added(this.#open.get(planned)?.imported ?? nothingImported, imported),
       untilMs,
     });
-    this.#openSamplesCount += imported.samplesCount;
     for (const [block, state] of this.#open) {
       if (state.untilMs < endOf(block)) break;
       this.#open.delete(block);
-      this.#openSamplesCount -= state.imported.samplesCount;
       yield [block, state.imported];
     }
-    this.#sending.onProgress?.(this.#openSamplesCount);
   }
 }

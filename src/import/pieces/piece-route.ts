@@ -24,7 +24,7 @@ export interface PieceRouteOptions {
   readonly node: PieceNode;
   readonly machine: PieceMachine;
   readonly terms: Omit<StoringTerms, 'partBytesMax' | 'seriesCountMax'>;
-  /** The samples that threads have read of the windows that they are working on. */
+  /** The samples that threads have read in all windows so far, without those that still need remote write. */
   readonly onProgress: (samplesCount: number) => void;
 }
 

@@ -65,6 +65,6 @@ export type PieceThreadNeeds = {
   readonly read: (range: { path: string; offset: number; sizeBytes: number }) => Promise<Uint8Array>;
   readonly isCounter: (labels: readonly RawLabel[]) => boolean;
   readonly store: (part: WrittenPart) => Promise<void>;
-  /** The samples that were read for this job so far. */
+  /** The samples that were read for this job so far, without those that still need remote write. */
   readonly progress: (samplesCount: number) => void;
 };

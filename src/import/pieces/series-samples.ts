@@ -1,4 +1,5 @@
 // Reads the samples that one series has in the blocks of a window, and merges them as a node would.
+import { sumOf } from '../../base/index.ts';
 import {
   appendSamples,
   companionOf,
@@ -42,6 +43,10 @@ export class SeriesSamples {
 
   get hasStarts(): boolean {
     return this.#starts.length > 0;
+  }
+
+  get histogramsCount(): number {
+    return sumOf(this.#histograms, ({ length }) => length);
   }
 
   /** `isCounter` matters only for downsampled blocks. */

@@ -40,6 +40,7 @@ export class WindowPass {
   #last: Uint8Array | undefined;
   /** The node's totals say nothing about a series without a name, so it is sent in every run. */
   #hasUnnamed = false;
+  #restSamplesCount = 0;
   #lost: OtherValues | undefined;
   #dropped: WindowOutcome['dropped'];
 
@@ -66,14 +67,16 @@ export class WindowPass {
     )) {
       await this.#samples.read(name, entries, await this.#isCounter(entries));
       readCount += this.#samples.readCount;
-      if (readCount - toldCount >= progressSamples) ports.progress((toldCount = readCount));
       await this.#place(name, entries, cutter);
       if (this.#earlier?.isRefuted) return undefined;
+      const doneCount = readCount - this.#restSamplesCount;
+      if (doneCount - toldCount >= progressSamples) ports.progress((toldCount = doneCount));
     }
     await cutter.end();
     const stored = this.#earlier?.stored;
     if (stored === 'other') return undefined;
     const wasStored = stored === 'all' && !this.#hasUnnamed;
+    ports.progress(wasStored ? readCount : readCount - this.#restSamplesCount);
     const noRest = { whole: new Set<number>(), histograms: new Set<number>() };
     const blocks = readings.map(({ outcome }, place) => ({
       ...outcome,
@@ -101,6 +104,7 @@ export class WindowPass {
     const isPlain = name !== undefined && this.#isPlain(name);
     for (const { place, series } of isPlain ? samples.withHistograms : entries)
       this.#rests[place]?.[isPlain ? 'histograms' : 'whole'].add(series.ref);
+    this.#restSamplesCount += isPlain ? samples.histogramsCount : samples.readCount;
     if (!name) return;
     const isInPiece = isPlain && samples.floats.count > 0;
     if (isInPiece && this.#earlier?.endsHere) this.#earlier = undefined;

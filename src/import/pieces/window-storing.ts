@@ -50,7 +50,7 @@ export interface StoringPorts {
   readonly thread: PieceThread;
   /** That of the thread. */
   readonly disk: Disk;
-  /** The samples that were read of this window so far. */
+  /** Gets the thread's `progress` in this window, and 0 if its pass has no outcome. */
   readonly onProgress: (window: PieceWindow, samplesCount: number) => void;
 }
 
@@ -124,14 +124,15 @@ export class WindowStoring {
       }
     };
     const hooks = { store, progress: (samplesCount: number) => onProgress(window, samplesCount) };
+    let outcome: WindowOutcome | undefined;
     try {
-      return await thread.write({ window, blocks, held, terms: this.#terms }, hooks);
+      outcome = await thread.write({ window, blocks, held, terms: this.#terms }, hooks);
     } catch (error) {
-      if (hasCode(error, 'SAMPLES_DIFFER')) return undefined;
-      throw error;
+      if (!hasCode(error, 'SAMPLES_DIFFER')) throw error;
     } finally {
-      onProgress(window, 0);
+      if (!outcome) onProgress(window, 0);
     }
+    return outcome;
   }
 
   /** Samples that are imported after a delete are visible, as those of a write are. */
