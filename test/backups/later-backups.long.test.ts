@@ -52,6 +52,8 @@ before(async () => {
     await onAll('/internal/flush');
   }
   await repaired(cluster);
+  // The nodes would unite the days at a time of their own, and take along any part that a test has added by then.
+  await merge();
 });
 
 after(async () => {
