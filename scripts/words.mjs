@@ -58,6 +58,8 @@ const checkedModules = [
   'api',
   'base',
   'cli',
+  'client',
+  'proof',
   'distributed',
   'documents',
   'export',

@@ -12,7 +12,7 @@ import {
 import { concernsSamples, samplesIn, type WriteSender } from '../model/index.ts';
 import type { HttpAnswer, HttpHandler, HttpRequest } from '../ports/index.ts';
 import type { WriteOutcome, WriteRejection, WrittenCounts } from '../storage/index.ts';
-import { readWriteHeaders, type WriteVersion } from '../wire/index.ts';
+import { readWriteHeaders, reasonsHeader, skippedHeader, type WriteVersion } from '../wire/index.ts';
 import { jsonHeaders, textAnswer } from './errors.ts';
 
 const forwardedLengthMax = 200;
@@ -64,11 +64,7 @@ export interface WriteObserver {
   refused(request: HttpRequest, code: string, status: number, message: string): void;
 }
 
-/** Number of skipped samples of a request. */
-const skippedHeader = 'x-timbala-skipped-samples';
-/** With this header, a sender gets the reasons too. Usual senders would ignore a body, or take it for a failure. */
-const reasonsHeader = 'x-timbala-skipped-reasons';
-/** Tells such a sender, after a request without series, which time is closed for it. */
+/** Tells a sender that wants reasons, after a request without series, which time is closed for it. */
 const closedHeader = 'x-timbala-closed-past';
 
 // Never 429: by default, Prometheus drops a batch after 429, and repeats it after 503.

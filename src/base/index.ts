@@ -27,6 +27,7 @@ export { type Handlers, RpcPeer, type Served, Transferred } from './rpc.ts';
 export { SeededRandom } from './random.ts';
 export { shellWord } from './shell.ts';
 export { checked, runWithoutPause, uncounted, type Steps } from './steps.ts';
+export { tableRows } from './table.ts';
 export { type Attributes, Span, Trace } from './trace.ts';
 export { hiddenText, maskedQuery, maskedUrl, proxyUrlForm, proxyUrlOf } from './urls.ts';
 export * from './units.ts';

@@ -32,3 +32,7 @@ export function durationText(durationMs: number): string {
 export const timeText = (timeMs: number): string => new Date(timeMs).toJSON()?.replace(/\.\d+/, '') ?? `${timeMs} ms`;
 export const minuteText = (timeMs: number): string => timeText(timeMs).replace(/:\d\dZ/, 'Z');
 export const dayText = (timeMs: number): string => timeText(timeMs).replace(/T.*/, '');
+
+/** Such as "1,200 samples". */
+export const count = (number: number, what: string): string =>
+  `${number.toLocaleString('en')} ${what}${number === 1 ? '' : 's'}`;

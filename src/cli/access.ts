@@ -1,12 +1,10 @@
 // `timbala key` and `timbala token`. Secrets are made here, and a node learns only the hash of a token.
 import { checkedToken, type StoredToken, tokenPrefix } from '../access/index.ts';
-import { TimbalaError } from '../base/index.ts';
+import { tableRows, TimbalaError } from '../base/index.ts';
 import { createSecretFile, NodeHashes, readGossipKeys } from '../node/index.ts';
 import type { Random } from '../ports/index.ts';
 import type { KeyCommand, TokenCommand, TokenCreation } from './access-arguments.ts';
-import { askApi } from './ask-api.ts';
-import { type AskedNode, nodeAt } from './asked-node.ts';
-import { tableRows } from './table.ts';
+import { askApi, type AskedNode, nodeAt } from '../client/index.ts';
 
 export interface AccessCommandPorts {
   readonly random: Random;

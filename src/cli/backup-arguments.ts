@@ -2,12 +2,13 @@
 import { type KeepRule, usualKeepRule } from '../backup/index.ts';
 import { TimbalaError } from '../base/index.ts';
 import type { ObjectPlace } from '../ports/index.ts';
+import type { ProofOrder } from '../proof/index.ts';
 import { parseDurationMs } from '../server/index.ts';
+import type { Environment } from '../client/variables.ts';
 import {
   commandHelp,
   CommandOptions,
   type CommandSyntax,
-  type Environment,
   guessAt,
   type HelpCommand,
   httpAddressOption,
@@ -71,14 +72,8 @@ export interface CompareAction extends ChosenTime {
   readonly namesAll: boolean;
 }
 
-export interface PrometheusCompareAction extends ChosenTime {
+export interface PrometheusCompareAction extends ProofOrder {
   readonly action: 'compare-prometheus';
-  /** Has only the credentials that the user has written into it. */
-  readonly foreignAddress: string;
-  readonly httpAddress: string;
-  readonly tenant?: string | undefined;
-  /** True: all differences are listed. */
-  readonly namesAll: boolean;
 }
 
 export type BackupAction =

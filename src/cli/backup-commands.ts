@@ -4,7 +4,8 @@ import type { BackupAction } from './backup-arguments.ts';
 import { list, prune, release, save, verify } from './backup.ts';
 import { compare } from './compare.ts';
 import type { BackupPorts } from './backup-ports.ts';
-import { compareWithPrometheus } from './prometheus-comparison/run.ts';
+import { compareWithPrometheus } from '../proof/index.ts';
+import { Progress } from './progress.ts';
 import { restoreNamedDocuments } from './restore-documents.ts';
 import { transfer } from './restore.ts';
 
@@ -28,7 +29,7 @@ export function runBackupCommand(command: BackupAction, ports: BackupPorts): Pro
     case 'compare':
       return compare(command, ports);
     case 'compare-prometheus':
-      return compareWithPrometheus(command, ports);
+      return compareWithPrometheus(command, { ...ports, progress: new Progress(ports) });
     default:
       return unreachable(command);
   }

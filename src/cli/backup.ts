@@ -17,8 +17,8 @@ import {
   spanName,
   verifyBackup,
 } from '../backup/index.ts';
-import { errorMessage, TimbalaError, sizeText } from '../base/index.ts';
-import { count, Progress } from './progress.ts';
+import { count, errorMessage, sizeText, TimbalaError } from '../base/index.ts';
+import { Progress } from './progress.ts';
 import type { BackupAction, SaveAction } from './backup-arguments.ts';
 import { type BackupPorts, shortenedText } from './backup-ports.ts';
 

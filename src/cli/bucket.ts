@@ -1,11 +1,9 @@
 // `timbala bucket …`: asks a running node for the stores in its bucket, and has a lost one removed.
 import type { ListedStore, RemovedStore } from '../server/index.ts';
-import { minuteText, sizeText } from '../base/index.ts';
-import { askApi } from './ask-api.ts';
-import { nodeAt } from './asked-node.ts';
+import { minuteText, sizeText, tableRows } from '../base/index.ts';
+import { askApi, nodeAt } from '../client/index.ts';
 import type { BucketCommand } from './bucket-arguments.ts';
 import { type ConfirmPorts, demandYes } from './confirm.ts';
-import { tableRows } from './table.ts';
 
 /** Throws COMMAND_INVALID, CLUSTER_NOT_REACHED, and the errors of the node. */
 export async function runBucketCommand(

@@ -1,6 +1,5 @@
 // Asks a node to change documents, and prints what has changed.
-import { askApi } from './ask-api.ts';
-import type { AskedNode } from './asked-node.ts';
+import { askApi, type AskedNode } from '../client/index.ts';
 
 /** `wish`: the body of POST /api/v1/documents. Throws the errors of the node. */
 export async function changeDocuments(

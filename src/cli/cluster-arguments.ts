@@ -1,10 +1,10 @@
 // The arguments and the help of `timbala cluster`.
 import { TimbalaError } from '../base/index.ts';
 import { parseDurationMs } from '../server/index.ts';
+import type { Environment } from '../client/variables.ts';
 import {
   commandHelp,
   CommandOptions,
-  type Environment,
   guessAt,
   type HelpCommand,
   httpAddressOption,

@@ -1,22 +1,17 @@
 // Parses the options of a command, and prints their help. One table defines both.
 import { parseArgs } from 'node:util';
 import { nearName, TimbalaError } from '../base/index.ts';
-import { environmentName, parseSwitch } from '../server/index.ts';
+import {
+  type Environment,
+  httpAddressVariable,
+  keyFileNames,
+  tlsVariables,
+  tokenVariables,
+} from '../client/variables.ts';
+import { parseSwitch } from '../server/index.ts';
 
 /** By name: a placeholder for the value (empty for a switch), and the help text. */
 export type OptionTable = Readonly<Record<string, readonly [placeholder: string, help: string]>>;
-
-/**
- * Address of the node with its log-in. Other users of the machine can't see environment variables, unlike the command
- * line.
- */
-export const httpAddressVariable = 'TIMBALA_HTTP_ADDR';
-
-/** A bearer token, in place of a name and a password in the address. */
-export const tokenVariables = { text: 'TIMBALA_TOKEN', file: 'TIMBALA_TOKEN_FILE' } as const;
-
-/** The key of the node makes a command an admin. The flag --key-file becomes this parameter of the node's address. */
-export const keyFileNames = { variable: environmentName('key-file'), parameter: 'cluster_key_file' } as const;
 
 export const keyFileOption: OptionTable = {
   'key-file': ['FILE', `the key of the node, with which the command is an admin; by default ${keyFileNames.variable}`],
@@ -26,21 +21,12 @@ export const keyFileOption: OptionTable = {
 const withKeyFile = (table: OptionTable): OptionTable =>
   'http-addr' in table ? { ...table, ...keyFileOption } : table;
 
-/** The files for a node with HTTPS, by the parameters of its address that replace them. */
-export const tlsVariables = {
-  ca_file: 'TIMBALA_NODE_CA_FILE',
-  cert_file: 'TIMBALA_CLIENT_CERT_FILE',
-  key_file: 'TIMBALA_CLIENT_KEY_FILE',
-} as const;
-
 export const httpAddressOption: OptionTable[string] = [
   'HOST:PORT',
   `the running node, by default localhost:9080. To authenticate, set ${httpAddressVariable}=https://NAME:PASSWORD@HOST:PORT instead,\n` +
     `      or a token in ${tokenVariables.text} or ${tokenVariables.file}.\n` +
     `      If it requires a client certificate, set ${tlsVariables.cert_file} and ${tlsVariables.key_file}`,
 ];
-
-export type Environment = Readonly<Record<string, string | undefined>>;
 
 export const isHelpOption = (argument: string | undefined): boolean => argument === '--help' || argument === '-h';
 

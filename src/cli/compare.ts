@@ -1,8 +1,8 @@
 // `timbala compare`.
 import { Comparison, type DifferingDay, spanName } from '../backup/index.ts';
-import { dayMs, errorText, hasCode, TimbalaError } from '../base/index.ts';
+import { count, dayMs, errorText, hasCode, TimbalaError } from '../base/index.ts';
 import { kindOf, valueKindLabel } from '../model/index.ts';
-import { count, Progress } from './progress.ts';
+import { Progress } from './progress.ts';
 import type { CompareAction } from './backup-arguments.ts';
 import { type BackupPorts, openOrigin } from './backup-ports.ts';
 

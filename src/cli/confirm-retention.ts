@@ -1,12 +1,10 @@
 // Before `limits` is set: shows what new or shorter entries of retention would hide, and asks.
-import { dayText, minuteText } from '../base/index.ts';
+import { count, dayText, minuteText } from '../base/index.ts';
 import { limitsName } from '../documents/index.ts';
 import { formatDuration } from '../promql/numbers/index.ts';
 import type { RetentionPreview, ShownHiding } from '../server/index.ts';
-import { askApi } from './ask-api.ts';
-import type { AskedNode } from './asked-node.ts';
+import { askApi, type AskedNode } from '../client/index.ts';
 import { type ConfirmPorts, demandYes } from './confirm.ts';
-import { count } from './progress.ts';
 
 /** The entries that are new or shorter. Throws LIMITS_INVALID. */
 async function hidingsOf(node: AskedNode, text: string): Promise<readonly ShownHiding[]> {

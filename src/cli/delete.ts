@@ -1,12 +1,10 @@
 // `timbala delete SELECTOR…`: shows what a delete would remove, asks, and deletes exactly that range.
-import { timeText } from '../base/index.ts';
+import { count, timeText } from '../base/index.ts';
 import { Labels } from '../model/index.ts';
 import type { Clock } from '../ports/index.ts';
-import { askApi } from './ask-api.ts';
+import { askApi, tenantNode } from '../client/index.ts';
 import { type ConfirmPorts, demandYes } from './confirm.ts';
 import type { DeleteCommand } from './delete-arguments.ts';
-import { count } from './progress.ts';
-import { tenantNode } from './tenant-node.ts';
 import { demandCertainRange } from './time-option.ts';
 
 type DeletePorts = ConfirmPorts & { readonly clock: Pick<Clock, 'nowMs'> };

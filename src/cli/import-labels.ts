@@ -8,8 +8,7 @@ import { exampleSeries, type ImportPlan, type ImportSource, type SeriesExamples 
 import { Labels, Matcher, metricNameLabel, patternOf } from '../model/index.ts';
 import type { Clock } from '../ports/index.ts';
 import { ReplicaLabels } from '../promql/index.ts';
-import type { AskedNode } from './asked-node.ts';
-import { listSeries } from './write-to-node.ts';
+import { type AskedNode, listSeries } from '../client/index.ts';
 
 export interface LabelCheck {
   readonly node: AskedNode;

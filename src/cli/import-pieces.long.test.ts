@@ -25,11 +25,9 @@ import type { PieceMachine } from '../import/pieces/index.ts';
 import { SystemClock } from '../node/index.ts';
 import type { Disk } from '../ports/index.ts';
 import { parseArguments } from './arguments.ts';
-import { askApi } from './ask-api.ts';
-import { nodeAt } from './asked-node.ts';
+import { askApi, nodeAt, tenantNode } from '../client/index.ts';
 import { runExportCommand } from './export.ts';
 import { runImportCommand } from './import.ts';
-import { tenantNode } from './tenant-node.ts';
 
 const retentionDays = 400;
 const todayMs = Math.floor(Date.now() / dayMs) * dayMs;

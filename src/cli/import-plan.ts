@@ -1,5 +1,5 @@
 // The plan of `timbala import DIRECTORY` as text: sources, times, labels, what is left out, and what is assumed.
-import { minuteMs, timeText } from '../base/index.ts';
+import { count, minuteMs, timeText } from '../base/index.ts';
 import {
   type Assumptions,
   type ImportPlan,
@@ -8,7 +8,6 @@ import {
   type PlannedHead,
   mimirTenantLabel,
 } from '../import/index.ts';
-import { count } from './progress.ts';
 
 /** A bucket may have thousands of blocks that are left out for the same harmless reason. */
 const namedMax = 5;

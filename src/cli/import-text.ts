@@ -1,14 +1,12 @@
 // `timbala import FILE`: sends the samples of a text file to a running node, and shows the progress.
-import { errorFields, mib, TimbalaError } from '../base/index.ts';
+import { count, errorFields, mib, TimbalaError } from '../base/index.ts';
 import { checkingAge, type ImportedText, importText, type TextFinding } from '../import/index.ts';
 import { type InputFile, scratchDisk } from '../node/index.ts';
 import type { DiskFile } from '../ports/index.ts';
-import { nodeAt } from './asked-node.ts';
+import { demandNode, nodeAt, tenantNode } from '../client/index.ts';
 import type { ImportCommand } from './import-arguments.ts';
 import { ImportWriter } from './import-writer.ts';
-import { count, Progress, type ProgressPorts } from './progress.ts';
-import { tenantNode } from './tenant-node.ts';
-import { demandNode } from './write-to-node.ts';
+import { Progress, type ProgressPorts } from './progress.ts';
 
 export interface TextImportPorts extends ProgressPorts {
   readonly file: InputFile;

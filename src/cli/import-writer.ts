@@ -1,18 +1,16 @@
 // Sends an import to a node, and collects what the node has not stored of it, in the node's own words: a tenant can't read its log.
-import { type Area, CheckedSender, type OtherValues, type SendWrite, together } from '../import/index.ts';
-import { concernsExemplars, concernsSamples, samplesIn, summedByCause } from '../model/index.ts';
+import { count } from '../base/index.ts';
+import { type Area, CheckedSender, isEmptyArea, type OtherValues, type SendWrite, together } from '../import/index.ts';
+import { concernsExemplars, concernsSamples, type Rejection, samplesIn, summedByCause } from '../model/index.ts';
 import type { Clock } from '../ports/index.ts';
-import type { WriteRejection } from '../server/index.ts';
-import type { AskedNode } from './asked-node.ts';
-import { count } from './progress.ts';
-import { isEmptyAtNode, readFromNode, writeToNode } from './write-to-node.ts';
+import { type AskedNode, readFromNode, writeToNode } from '../client/index.ts';
 
-const lineOf = (rejection: WriteRejection): string =>
+const lineOf = (rejection: Rejection): string =>
   `${rejection.reason}, ${count(rejection.samplesCount, concernsExemplars(rejection) ? 'exemplar' : 'sample')}: ${rejection.text}`;
 
 export class ImportWriter {
   /** With the first example of each cause. */
-  #all: readonly WriteRejection[] = [];
+  #all: readonly Rejection[] = [];
   readonly #sender: CheckedSender;
   readonly #node: AskedNode;
 
@@ -30,9 +28,9 @@ export class ImportWriter {
   readonly send: SendWrite = (body, version) => this.#sender.send(body, version);
 
   readonly sendIfEmpty = async (area: Area): Promise<SendWrite | undefined> =>
-    (await isEmptyAtNode(this.#node, area)) ? (body, version) => this.#sender.sendUnchecked(body, version) : undefined;
+    (await isEmptyArea(this.#node, area)) ? (body, version) => this.#sender.sendUnchecked(body, version) : undefined;
 
-  noteRejected(...rejections: readonly WriteRejection[]): void {
+  noteRejected(...rejections: readonly Rejection[]): void {
     this.#all = summedByCause([...this.#all, ...rejections]);
   }
 

@@ -1,10 +1,8 @@
 // `timbala lost …`: shows the parts that a node or cluster can't read, and has them given up.
 import type { LostPart, RunningStore } from '../backup/index.ts';
-import { minuteText, TimbalaError } from '../base/index.ts';
+import { count, minuteText, tableRows, TimbalaError } from '../base/index.ts';
 import { type ConfirmPorts, demandYes } from './confirm.ts';
 import type { LostCommand } from './lost-arguments.ts';
-import { count } from './progress.ts';
-import { tableRows } from './table.ts';
 
 const states: Readonly<Record<LostPart['cause'], string>> = {
   damaged: 'damaged on the disk',

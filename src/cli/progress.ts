@@ -1,7 +1,7 @@
 // Shows the progress of a command: on a terminal as one line with a bar and the remaining time, otherwise as a line now
 // and then.
-import { durationText, secondMs } from '../base/index.ts';
-import type { Clock } from '../ports/index.ts';
+import { count, durationText, secondMs } from '../base/index.ts';
+import type { Clock, ProgressDisplay, ProgressState } from '../ports/index.ts';
 
 const redrawMs = secondMs / 4;
 const lineMs = 30 * secondMs;
@@ -14,15 +14,7 @@ export interface ProgressPorts {
   readonly tell: (text: string) => void;
 }
 
-export interface ProgressState {
-  /** The finished share, from 0 to 1. Undefined if it is unknown. */
-  readonly share: number | undefined;
-  readonly samplesCount?: number;
-  /** Description of the finished part, such as "2 of 9 blocks". */
-  readonly what?: string;
-}
-
-export class Progress {
+export class Progress implements ProgressDisplay {
   readonly #ports: ProgressPorts;
   readonly #startMs: number;
   #shownMs: number;
@@ -34,7 +26,6 @@ export class Progress {
     this.#shownMs = this.#startMs;
   }
 
-  /** May be called often. Most calls print nothing. */
   show(state: ProgressState): void {
     const { clock, isTerminal, tell } = this.#ports;
     const nowMs = clock.monotonicMs();
@@ -54,12 +45,11 @@ export class Progress {
     if (what !== undefined) parts.unshift(what);
     if (share !== undefined) {
       parts.unshift(`${Math.floor(100 * share)} %`);
-      if (share > 0) parts.push(`${durationText(elapsedMs * (1 / share - 1))} left`);
+      if (share > 0 && share < 1) parts.push(`${durationText(elapsedMs * (1 / share - 1))} left`);
     }
     return parts.join(', ');
   }
 
-  /** Removes the bar, so that other text can follow. */
   end(): void {
     if (this.#isDrawn) this.#ports.tell('\r\u001b[K');
     this.#isDrawn = false;
@@ -71,6 +61,3 @@ function barOf(share: number | undefined): string {
   const done = Math.floor(barCharacters * Math.min(1, share));
   return `[${'#'.repeat(done)}${'-'.repeat(barCharacters - done)}] `;
 }
-
-export const count = (number: number, what: string): string =>
-  `${number.toLocaleString('en')} ${what}${number === 1 ? '' : 's'}`;

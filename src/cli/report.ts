@@ -6,7 +6,7 @@
 import { createTar } from 'nanotar';
 import { errorMessage, secondMs, TimbalaError } from '../base/index.ts';
 import { writeTextFile } from '../node/index.ts';
-import { answerFailure, type AskedNode, errorIn, failureText, nodeAt, tryNode } from './asked-node.ts';
+import { answerFailure, type AskedNode, errorIn, failureText, nodeAt, tryNode } from '../client/index.ts';
 import type { ProgressPorts } from './progress.ts';
 import type { ReportCommand } from './report-arguments.ts';
 

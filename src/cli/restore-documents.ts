@@ -4,7 +4,7 @@
 // `limits` can hide and refuse samples, so it takes the way of `timbala config set`, with the same checks.
 import { tokensIn } from '../access/index.ts';
 import { Comparison, type Destination, type DifferingDay, SavedOrigin, type SpanOrigin } from '../backup/index.ts';
-import { errorMessage, fallBackTo, hasCode, shellWord, TimbalaError } from '../base/index.ts';
+import { count, errorMessage, fallBackTo, hasCode, shellWord, TimbalaError } from '../base/index.ts';
 import {
   type ClusterDocument,
   decodeDocuments,
@@ -18,14 +18,12 @@ import {
   withImpliedFacts,
 } from '../documents/index.ts';
 import { tokenRows } from './access.ts';
-import { askApi } from './ask-api.ts';
-import { nodeAt } from './asked-node.ts';
+import { askApi, nodeAt } from '../client/index.ts';
 import type { DocumentsAction, TransferAction } from './backup-arguments.ts';
 import { type BackupPorts, openOrigin } from './backup-ports.ts';
 import { changeDocuments } from './change-documents.ts';
 import { confirmRetention, wouldHide } from './confirm-retention.ts';
 import { objectArguments } from './object-options.ts';
-import { count } from './progress.ts';
 
 const namesShownMax = 10;
 

@@ -1,9 +1,9 @@
 // `timbala restore` and `timbala sync`.
 import { deleteText, lackingDeletes, SampleTransfer, spanName } from '../backup/index.ts';
-import { dayMs, errorMessage, TimbalaError } from '../base/index.ts';
+import { count, dayMs, errorMessage, TimbalaError } from '../base/index.ts';
 import { type Matcher, SelectorBudget, valueKindLabel } from '../model/index.ts';
 import { parseSelector } from '../promql/parse/index.ts';
-import { count, Progress } from './progress.ts';
+import { Progress } from './progress.ts';
 import type { TransferAction } from './backup-arguments.ts';
 import { type BackupPorts, openOrigin } from './backup-ports.ts';
 import { restoreDocuments, restoreTokens } from './restore-documents.ts';

@@ -1,9 +1,9 @@
 // Options of `timbala rules` and `timbala config`.
 import { TimbalaError } from '../base/index.ts';
 import { featuresRefusal } from '../server/index.ts';
+import type { Environment } from '../client/variables.ts';
 import {
   type CommandOptions,
-  type Environment,
   guessAt,
   type HelpCommand,
   httpAddressOption,

@@ -2,7 +2,7 @@
 import { blankEntriesOf, blankRemedy, loadWebConfig } from '../access/index.ts';
 import { dirname, resolve } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
-import { beside, errorMessage, TimbalaError } from '../base/index.ts';
+import { beside, count, errorMessage, tableRows, TimbalaError } from '../base/index.ts';
 import { type DocumentChange, groupOfName, limitsName } from '../documents/index.ts';
 import { parseLimits } from '../limits/index.ts';
 import { compileRegex, defaultTenant, Labels } from '../model/index.ts';
@@ -16,16 +16,14 @@ import {
   lostLabelProblems,
   usesStartTimestamps,
 } from '../server/index.ts';
-import { askApi } from './ask-api.ts';
+import { askApi, tenantNode, tenantsAt } from '../client/index.ts';
 import { changeDocuments } from './change-documents.ts';
 import type { ConfirmPorts } from './confirm.ts';
 import { confirmRetention } from './confirm-retention.ts';
-import { count, type ProgressPorts } from './progress.ts';
+import { type ProgressPorts } from './progress.ts';
 import type { RuleAction, RuleCommand } from './rule-arguments.ts';
 import { labelHazards, type PlacedGroup } from './rule-notes.ts';
 import { backfill } from './rules-backfill.ts';
-import { tableRows } from './table.ts';
-import { tenantNode, tenantsAt } from './tenant-node.ts';
 
 type Ports = ProgressPorts & ConfirmPorts;
 

@@ -7,12 +7,10 @@ import { tokenOfName } from '../documents/index.ts';
 import { Labels, Matcher, ownJob, ruleState } from '../model/index.ts';
 import { ReplicaLabels } from '../promql/index.ts';
 import type { ForwardedLabels } from '../server/index.ts';
-import { askApi, replicaLabelsOf } from './ask-api.ts';
-import type { AskedNode } from './asked-node.ts';
+import { askApi, type AskedNode, replicaLabelsOf, tenantNode } from '../client/index.ts';
 import type { TransferAction } from './backup-arguments.ts';
 import type { BackupPorts } from './backup-ports.ts';
 import { documentsOf } from './restore-documents.ts';
-import { tenantNode } from './tenant-node.ts';
 
 type Selector = readonly Matcher[];
 

@@ -1,9 +1,10 @@
 // Sums up what a node has not stored of writes. Routes and `timbala import` must count it in the same way.
 
 /** What is needed here of a WriteRejection (storage/contracts.ts). */
-interface Rejection {
+export interface Rejection {
   readonly reason: string;
   readonly cause?: string;
+  readonly text: string;
   readonly samplesCount: number;
 }
 

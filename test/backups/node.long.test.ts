@@ -8,7 +8,7 @@ import { scratch } from '../fixtures/backup/origin.ts';
 import { dayMs, errorMessage, hourMs } from '../../src/base/index.ts';
 import { parseBackupCommand } from '../../src/cli/backup-arguments.ts';
 import { runBackupCommand } from '../../src/cli/backup-commands.ts';
-import { connectRunning } from '../../src/cli/running-store.ts';
+import { connectRunning } from '../../src/client/index.ts';
 import { openObjectStore, SystemClock, SystemRandom } from '../../src/node/index.ts';
 import { TestCluster } from '../fixtures/server/cluster.ts';
 import { oneSample, postWrite, startTestNode, type TestNode, until, writeBody } from '../fixtures/server/node.ts';

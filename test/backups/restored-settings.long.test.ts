@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { connectRunning } from '../../src/cli/running-store.ts';
+import { connectRunning } from '../../src/client/index.ts';
 import { SystemClock, SystemRandom } from '../../src/node/index.ts';
 import type { TestNode } from '../fixtures/server/node.ts';
 import { Scratch } from '../rules/support.ts';

@@ -6,7 +6,7 @@ import { dayMs, errorMessage } from '../../src/base/index.ts';
 import { parseArguments } from '../../src/cli/arguments.ts';
 import { runBackupCommand } from '../../src/cli/backup-commands.ts';
 import { runRuleCommand } from '../../src/cli/rules.ts';
-import { connectRunning } from '../../src/cli/running-store.ts';
+import { connectRunning } from '../../src/client/index.ts';
 import { openObjectStore, SystemClock, SystemRandom } from '../../src/node/index.ts';
 import { oneSample, postWrite, startTestNode, type TestNode, writeBody } from '../fixtures/server/node.ts';
 import { PagesKernel } from '../../src/wasm/index.ts';

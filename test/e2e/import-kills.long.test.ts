@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { dayMs, hourMs, minuteMs, present, SeededRandom, sumOf, timeText } from '../../src/base/index.ts';
-import { connectRunning } from '../../src/cli/running-store.ts';
+import { connectRunning } from '../../src/client/index.ts';
 import { NodeDisk, SystemClock, SystemRandom } from '../../src/node/index.ts';
 import { floatChunk, putBlock } from '../fixtures/import/sources.ts';
 import { LocalCluster } from '../support/local-cluster.ts';

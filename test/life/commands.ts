@@ -6,7 +6,7 @@ import { runBucketCommand } from '../../src/cli/bucket.ts';
 import { runClusterCommand } from '../../src/cli/cluster.ts';
 import { runLostCommand } from '../../src/cli/lost.ts';
 import { runRuleCommand } from '../../src/cli/rules.ts';
-import { connectRunning } from '../../src/cli/running-store.ts';
+import { connectRunning } from '../../src/client/index.ts';
 import { PagesKernel } from '../../src/wasm/index.ts';
 import { loadTestModules } from '../fixtures/wasm/modules.ts';
 import { SimDisk } from '../../sim/disk.ts';

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { dayMs, hourMs, minuteMs, windowMs } from '../../src/base/index.ts';
-import { nodeAt } from '../../src/cli/asked-node.ts';
+import { nodeAt } from '../../src/client/index.ts';
 import { confirmRetention } from '../../src/cli/confirm-retention.ts';
 import { startTestNode, until } from '../fixtures/server/node.ts';
 import { command, pages, Shell } from '../support/documented-commands.ts';

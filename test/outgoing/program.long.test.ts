@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
-import { nodeAt, requestNode } from '../../src/cli/asked-node.ts';
+import { nodeAt, requestNode } from '../../src/client/index.ts';
 import { until } from '../fixtures/server/node.ts';
 import { ServerProcess } from '../support/processes.ts';
 import { repositoryRoot, timbalaLaunch } from '../support/servers.ts';

@@ -1,17 +1,31 @@
 // `timbala compare --prometheus`: shows that Timbala has what a Prometheus, Thanos, Mimir or VictoriaMetrics has, and gives the same
 // results. That *foreign* side gets only the credentials in its own URL.
-import { errorText, hourMs, TimbalaError } from '../../base/index.ts';
-import { parseExpression, PromqlParseError } from '../../promql/parse/index.ts';
-import { nodeAt } from '../asked-node.ts';
-import type { PrometheusCompareAction } from '../backup-arguments.ts';
-import type { BackupPorts } from '../backup-ports.ts';
-import { Progress } from '../progress.ts';
-import { tenantNode } from '../tenant-node.ts';
+import { errorText, hourMs, TimbalaError } from '../base/index.ts';
+import { parseExpression, PromqlParseError } from '../promql/parse/index.ts';
+import { nodeAt, tenantNode } from '../client/index.ts';
+import type { Clock, ProgressDisplay } from '../ports/index.ts';
 import { type ComparedTime, findExtent, offBeat } from './extent.ts';
 import { dateText, Findings, type Likeness, type Discrepancy } from './findings.ts';
 import { type Difference, type Excuse, type Hour, Questions } from './questions.ts';
 import { findScope } from './scope.ts';
 import { type Interval, Side, Unanswered } from './side.ts';
+
+export interface ProofOrder {
+  /** Has only the credentials that the user has written into it. */
+  readonly foreignAddress: string;
+  readonly httpAddress: string;
+  readonly tenant?: string | undefined;
+  readonly startMs: number;
+  readonly endMs: number;
+  /** True: all differences are listed. */
+  readonly namesAll: boolean;
+}
+
+export interface ProofPorts {
+  readonly clock: Clock;
+  readonly progress: ProgressDisplay;
+  readonly print: (text: string) => void;
+}
 
 type Verdict = Likeness | Difference | Excuse | undefined;
 type Place = Pick<Discrepancy, 'subject' | 'name' | 'timeMs'>;
@@ -27,8 +41,8 @@ const alertStates = ['ALERTS', 'ALERTS_FOR_STATE'];
 const secondLookMs = 123;
 
 /** Throws SAMPLES_DIFFER or COMPARE_INCOMPLETE, after it has printed its page if there is anything to show. */
-export async function compareWithPrometheus(command: PrometheusCompareAction, ports: BackupPorts): Promise<void> {
-  const { clock, print } = ports;
+export async function compareWithPrometheus(command: ProofOrder, ports: ProofPorts): Promise<void> {
+  const { clock, print, progress } = ports;
   const foreignNode = nodeAt(command.foreignAddress, {});
   const foreign = new Side(foreignNode, clock, 'put NAME:PASSWORD@ or ?token_file=FILE into the URL of --prometheus');
   const timbala = new Side(await tenantNode(command), clock, 'give --key-file, or a token with the role read');
@@ -39,7 +53,6 @@ export async function compareWithPrometheus(command: PrometheusCompareAction, po
   const name = config ? 'Prometheus' : foreignNode.host;
   const scope = await findScope(foreign, timbala, extent, config);
   const findings = new Findings();
-  const progress = new Progress(ports);
   const run = new Run(foreign, new Questions(foreign, timbala, scope, name), findings, progress);
   await run.compare(extent).finally(() => progress.end());
 
@@ -73,11 +86,11 @@ class Run {
   readonly #foreign: Side;
   readonly #questions: Questions;
   readonly #findings: Findings;
-  readonly #progress: Progress;
+  readonly #progress: ProgressDisplay;
   /** The expressions that Timbala can parse, by the group and name of their rule. */
   readonly #rules = new Map<string, string>();
 
-  constructor(foreign: Side, questions: Questions, findings: Findings, progress: Progress) {
+  constructor(foreign: Side, questions: Questions, findings: Findings, progress: ProgressDisplay) {
     this.#foreign = foreign;
     this.#questions = questions;
     this.#findings = findings;

@@ -1,10 +1,9 @@
 // Sends write requests to a running node, and repeats them while it is busy or restarts. An import also reads, because
 // only that shows whether a stored value wins over one of its own.
 import { hasCode, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
-import { type Area, asStored } from '../import/index.ts';
-import { type ClosedPast, Labels } from '../model/index.ts';
+import { type ClosedPast, Labels, type PieceWindow, type Rejection } from '../model/index.ts';
 import { type Clock, sleep } from '../ports/index.ts';
-import type { WriteRejection } from '../server/index.ts';
+import { type ReadMatcher, reasonsHeader, skippedHeader, skippedIn } from '../wire/index.ts';
 import {
   answerFailure,
   type AskedNode,
@@ -45,12 +44,7 @@ export async function demandNode(node: AskedNode, clock: Clock): Promise<ClosedP
 }
 
 /** Returns what the node has not stored. Throws IMPORT_REFUSED and HTTP_BODY_TOO_LARGE. */
-export function writeToNode(
-  node: AskedNode,
-  body: Uint8Array,
-  clock: Clock,
-  version: 1 | 2 = 1,
-): Promise<WriteRejection[]> {
+export function writeToNode(node: AskedNode, body: Uint8Array, clock: Clock, version: 1 | 2 = 1): Promise<Rejection[]> {
   return repeating(`${node.url}/api/v1/write`, clock, [413], () => tryWrite(node, body, version));
 }
 
@@ -77,9 +71,11 @@ export async function listSeries(node: AskedNode, selectors: readonly string[], 
 }
 
 /** True only if the node says so, without a warning. Every failure is left to the reads that follow. */
-export async function isEmptyAtNode(node: AskedNode, { labels, startMs, endMs }: Area): Promise<boolean> {
-  const named = labels.map(([name, value]) => ({ name, operator: '=', value }));
-  const matchers = [...named, { name: '__name__', operator: '!=', value: '' }, ...asStored];
+export async function isEmptyAtNode(
+  node: AskedNode,
+  matchers: readonly ReadMatcher[],
+  { startMs, endMs }: PieceWindow,
+): Promise<boolean> {
   const texts = matchers.map(({ name, operator, value }) => JSON.stringify(name) + operator + JSON.stringify(value));
   const [start, end] = [String(startMs / secondMs), String((endMs - 1) / secondMs)];
   const form = new URLSearchParams({ 'match[]': `{${texts.join()}}`, start, end, limit: '1' });
@@ -134,20 +130,21 @@ async function tryWrite(
   body: Uint8Array,
   version: 1 | 2,
   onClosed?: (closed: ClosedPast) => void,
-): Promise<WriteRejection[] | WriteFailure> {
+): Promise<Rejection[] | WriteFailure> {
   const headers = {
     'content-type': `application/x-protobuf${version === 2 ? ';proto=io.prometheus.write.v2.Request' : ''}`,
     'content-encoding': 'snappy',
     'x-prometheus-remote-write-version': version === 2 ? '2.0.0' : '0.1.0',
-    'x-timbala-skipped-reasons': 'true',
+    [reasonsHeader]: 'true',
   };
   const answer = await tryNode(node, '/api/v1/write', { method: 'POST', headers, body });
   if ('reason' in answer) return answer;
   const { status, ok } = answer;
   const closed = answer.headers.get('x-timbala-closed-past');
   if (closed !== null) onClosed?.(JSON.parse(closed) as ClosedPast);
-  const [text, skipped] = [answer.body.toString(), answer.headers.get('x-timbala-skipped-samples')];
-  if (skipped !== null && status === 200) return JSON.parse(text) as WriteRejection[];
+  const text = answer.body.toString();
+  const skipped = skippedIn(status, answer.headers.get(skippedHeader), text);
+  if (skipped) return skipped;
   // 200 alone is no success: the log-in page of a proxy has it.
   if (status === 204) return [];
   return { status, ...answerFailure(node, status, ok ? "is not a Timbala node's response to a write" : text, 'write') };

@@ -1,10 +1,10 @@
 // One side of a comparison, asked through Prometheus's HTTP API. The foreign side is usually in production, so each request has a time
 // limit, and is followed by a pause as long as it took. The caller sends one request at a time.
-import { secondMs, TimbalaError } from '../../base/index.ts';
-import { Labels } from '../../model/index.ts';
-import { type Clock, sleep } from '../../ports/index.ts';
-import { parseGoFloat } from '../../promql/numbers/index.ts';
-import { type AskedNode, errorIn, jsonIn, tryNode } from '../asked-node.ts';
+import { secondMs, TimbalaError } from '../base/index.ts';
+import { Labels } from '../model/index.ts';
+import { type Clock, sleep } from '../ports/index.ts';
+import { parseGoFloat } from '../promql/numbers/index.ts';
+import { type AskedNode, errorIn, jsonIn, tryNode } from '../client/index.ts';
 
 /** One series of an instant vector. A native histogram has two values: its count and its sum. */
 export interface ResultRow {

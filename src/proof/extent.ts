@@ -1,6 +1,6 @@
 // The time that a comparison covers: the foreign side's samples of `up` in the asked range, as far as Timbala retains that time.
-import { dayMs, hourMs, minuteMs, secondMs, TimbalaError, timeText } from '../../base/index.ts';
-import { formatDuration, parseDuration } from '../../promql/numbers/index.ts';
+import { dayMs, hourMs, minuteMs, secondMs, TimbalaError, timeText } from '../base/index.ts';
+import { formatDuration, parseDuration } from '../promql/numbers/index.ts';
 import type { Interval, Side } from './side.ts';
 
 export interface ComparedTime extends Interval {

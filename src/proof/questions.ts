@@ -2,9 +2,9 @@
 //
 // A pair fills the gaps of one of its servers, so Timbala may have more than the foreign side, but never less. Times at which both have
 // scraped on their own can only agree roughly, and are never called equal.
-import { minuteMs } from '../../base/index.ts';
-import { type Labels, nameMatcher } from '../../model/index.ts';
-import { childrenOf, type Expression, parseExpression } from '../../promql/parse/index.ts';
+import { minuteMs } from '../base/index.ts';
+import { type Labels, nameMatcher } from '../model/index.ts';
+import { childrenOf, type Expression, parseExpression } from '../promql/parse/index.ts';
 import { rangeText } from './extent.ts';
 import type { Likeness, Period } from './findings.ts';
 import { narrowed, type ComparedScope, targetOf } from './scope.ts';

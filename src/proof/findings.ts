@@ -1,6 +1,5 @@
 // What a comparison has found, and its page. A metric or a rule counts once in each row, with the worst outcome of that row's times.
-import { count } from '../progress.ts';
-import { tableRows } from '../table.ts';
+import { count, tableRows } from '../base/index.ts';
 import type { ComparedTime } from './extent.ts';
 
 /** Whether both sides show the same scrapes at a time, or each has made its own. */

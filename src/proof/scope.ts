@@ -3,8 +3,8 @@
 // Timbala's own metrics and other sites are excluded. Series that merely lack an external label are not, unless they are other targets:
 // they may be the very series that double a sum.
 import { parse } from 'yaml';
-import { Labels, Matcher, ownJob, patternOf, replicaLabelName } from '../../model/index.ts';
-import { expressionToString, parseExpression, selectorsOf } from '../../promql/parse/index.ts';
+import { Labels, Matcher, ownJob, patternOf, replicaLabelName } from '../model/index.ts';
+import { expressionToString, parseExpression, selectorsOf } from '../promql/parse/index.ts';
 import type { Interval, Side } from './side.ts';
 
 export interface ComparedScope {

@@ -2,7 +2,7 @@
 import { isBug, receivedCode, TimbalaError } from '../base/index.ts';
 import { protocol, protocolHeader } from '../model/index.ts';
 import { networkReason, type OutgoingRequest, readTextSync, readTlsFiles, requestHttp } from '../node/index.ts';
-import { type Environment, httpAddressVariable, tlsVariables, tokenVariables } from './command-options.ts';
+import { type Environment, httpAddressVariable, tlsVariables, tokenVariables } from './variables.ts';
 import { type Credentials, credentialsOf } from './credentials.ts';
 
 export interface AskedNode {

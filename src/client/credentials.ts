@@ -2,7 +2,7 @@
 import { KeyCredentials } from '../access/index.ts';
 import { TimbalaError } from '../base/index.ts';
 import { keysIn, NodeHashes, readTextSync, SystemClock } from '../node/index.ts';
-import { type Environment, keyFileNames, tokenVariables } from './command-options.ts';
+import { type Environment, keyFileNames, tokenVariables } from './variables.ts';
 
 export interface Credentials {
   readonly kind: 'password' | 'token' | 'key';

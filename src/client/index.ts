@@ -1,0 +1,21 @@
+export { askApi, replicaLabelsOf } from './ask-api.ts';
+export {
+  answerFailure,
+  type AskedNode,
+  errorIn,
+  failureText,
+  jsonErrorIn,
+  jsonIn,
+  logInOf,
+  nodeAt,
+  notReached,
+  askNode,
+  requestNode,
+  tryNode,
+} from './asked-node.ts';
+export { credentialsOf } from './credentials.ts';
+export { exportNodeAt } from './export-node.ts';
+export { connectRunning } from './running-store.ts';
+export { tenantNode, tenantsAt } from './tenant-node.ts';
+export { type Environment, httpAddressVariable, keyFileNames, tlsVariables, tokenVariables } from './variables.ts';
+export { demandNode, isEmptyAtNode, listSeries, readFromNode, writeToNode } from './write-to-node.ts';

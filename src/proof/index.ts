@@ -1,0 +1,1 @@
+export { compareWithPrometheus, type ProofOrder } from './run.ts';
