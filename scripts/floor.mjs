@@ -10,6 +10,7 @@ const protocolFile = 'src/model/protocol.ts';
 const readersOfStoredData = [
   /^src\/backup\/(?:contracts|held-backups|history|list|ownership)\.ts$/,
   /^src\/cluster\/cluster-state\/entry-fields\.ts$/,
+  /^src\/documents\/facts\.ts$/,
   /^src\/model\/stand-ins\.ts$/,
   /^src\/server\/backups\/single-identity\.ts$/,
   /^src\/server\/rules\/(?:former-labels|usual-offset)\.ts$/,

@@ -1,6 +1,6 @@
 # The manual explains these in docs/operating/kubernetes.md.
 
-# The image built from deploy/Dockerfile: a string such as registry.example/timbala:0.9.0, or a map of registry, repository, tag and
+# The image built from deploy/Dockerfile: a string such as registry.example/timbala:0.11.0, or a map of registry, repository, tag and
 # pullPolicy. The default is timbala.
 image:
 

@@ -48,8 +48,8 @@ export interface ShownRelabelStep {
 
 export interface ShownRelabelSteps {
   readonly steps: readonly ShownRelabelStep[];
-  /** True if they ran on the real labels of a discovered target. Otherwise they ran on the given labels. Release 0.9.0 lacks it. */
-  readonly isOfTarget?: boolean;
+  /** True if they ran on the real labels of a discovered target. Otherwise they ran on the given labels. */
+  readonly isOfTarget: boolean;
 }
 
 export interface ShownJob extends Record<`${ShownTarget['health']}Count`, number> {

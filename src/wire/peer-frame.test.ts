@@ -114,8 +114,7 @@ suite('peer frames', () => {
     assert.equal(
       hexOf(encodePeerOpening(opening)),
       '08544d424c50454552010101000080000011223344556677' +
-        '8899aabbccddeeffffffffffffffffffffffffffffffffff0000000000000000000000000000000001610162' +
-        '00',
+        '8899aabbccddeeffffffffffffffffffffffffffffffffff0000000000000000000000000000000001610162',
     );
     assert.equal(hexOf(encodePeerFailure({ code: 'PEER_BUSY', text: 'é' })), '09504545525f4255535902c3a9');
   });

@@ -170,8 +170,8 @@ export const courses: Readonly<Record<string, Course>> = {
   floor: {
     nodesCount: 3,
     load: lightLoad,
-    beginsWith: '0.8.0',
-    faults: [nothing(5 * secondMs, 'all of 0.8.0'), skippedRelease, speaking(protocol.own), nothing(5 * secondMs)],
+    beginsWith: '0.9.0',
+    faults: [nothing(5 * secondMs, 'all of 0.9.0'), skippedRelease, speaking(protocol.own), nothing(5 * secondMs)],
   },
   growth: {
     nodesCount: 5,

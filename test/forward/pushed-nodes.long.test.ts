@@ -23,7 +23,7 @@ import { blocksOf, pages, Shell } from '../support/documented-commands.ts';
 import { lastReleaseVersion, release } from '../support/last-release.ts';
 import { freePorts } from '../support/ports.ts';
 import { type LaunchOptions, ServerProcess } from '../support/processes.ts';
-import { programOf, timbalaLaunch } from '../support/servers.ts';
+import { timbalaLaunch } from '../support/servers.ts';
 import { forwarding } from './site.ts';
 
 const withoutMounts =
@@ -147,16 +147,16 @@ test(
   },
 );
 
-test('a node with a backlog goes back to the last release, and loses no scraped sample', async (t) => {
-  const [directory, shell, { receiver, address, file }] = [scratchFolder(), new Shell(), await startReceiver(t)];
-  t.after(() => shell.close());
-  const launch = (pushed: boolean, checkout?: string) => {
+test('a node with a backlog goes back to the last release, and loses no sample', async (t) => {
+  const directory = scratchFolder();
+  const { receiver, address, file } = await startReceiver(t);
+  const launch = (checkout?: string) => {
     const scrape_configs = [{ job_name: 'node', scrape_interval: '500ms', static_configs: [{ targets: [address] }] }];
-    const config = JSON.stringify({ scrape_configs, ...file(pushed) });
+    const config = JSON.stringify({ scrape_configs, ...file(true) });
     return timbalaLaunch({ directory, config, extraArguments: ['--scrape=on'] }, checkout);
   };
   const [earlierCheckout, startMs] = [release(lastReleaseVersion), Date.now() - hourMs];
-  const node = await start(t, await launch(true));
+  const node = await start(t, await launch());
   let pushedCount = 0;
   // The queue has scrapes before, between and after pushed requests.
   await eventually(async () => {
@@ -166,7 +166,7 @@ test('a node with a backlog goes back to the last release, and loses no scraped 
   });
   assert.equal((await node.stop()).code, 0);
 
-  const earlier = await start(t, await launch(false, earlierCheckout));
+  const earlier = await start(t, await launch(earlierCheckout));
   receiver.status = 204;
   type Matrix = { result: { values: [number, string][] }[] };
   const stored = (await dataAt<Matrix>(earlier.url, 'query?query=m[1h]')).result[0]?.values ?? [];
@@ -179,14 +179,11 @@ test('a node with a backlog goes back to the last release, and loses no scraped 
     ),
   );
   assert.ok(stored.length >= 7);
-  assert.deepEqual(valuesOf('pushed'), []);
-  assert.doesNotMatch(readFileSync(earlier.logFile, 'utf8'), /forwarding-gap/);
-
-  const program = programOf(earlierCheckout).join(' ');
-  const flags = `--start=${Math.floor(startMs / secondMs)} --config-file=${directory}/prometheus.yml --http-addr=${earlier.url}`;
-  await shell.run(`${program} forward central pushed ${flags}`);
-  assert.equal(valuesOf('pushed').length, pushedCount);
-  t.diagnostic(
-    `${stored.length} scrapes have arrived from the queue, and ${pushedCount} pushed samples by the command`,
+  await eventually(() =>
+    assert.equal(
+      new Set(receiver.samples.flatMap(({ labels, timeMs }) => (labels.metricName === 'pushed' ? timeMs : []))).size,
+      pushedCount,
+    ),
   );
+  assert.doesNotMatch(readFileSync(earlier.logFile, 'utf8'), /forwarding-gap/);
 });

@@ -93,6 +93,9 @@ test('members that lack pushed: true are named if others have it, also one of th
     acceptedAgoMs: 0,
     sentCount: 0,
     rejectedCount: 0,
+    pushed: false,
+    unsentCounts: {},
+    outageMsMax: null,
   } as const;
   const nodesOf = (...keys: object[]) => {
     const told = (key: object) => ({ problems: [], alerting: 'unneeded' as const, forwarding: [{ ...entry, ...key }] });

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gib, mib, minuteMs, SeededRandom } from '../../src/base/index.ts';
-import { type ListFacts, nameMatcher, protocol, type Tenants } from '../../src/model/index.ts';
+import { type ListFacts, nameMatcher, type Tenants } from '../../src/model/index.ts';
 import { createInlineChannel } from '../../src/ports/index.ts';
 import { LimitedQueryControl, PromqlEngine, ReplicaLabels, seriesView } from '../../src/promql/index.ts';
 import { planMemory } from '../../src/server/ground/memory-plan.ts';
@@ -68,7 +68,6 @@ function rulesOver({ storage, clock }: World, bytesMax = 64 * mib) {
         tenants,
         queuedMs: 0,
         memoryLimit: 'free',
-        protocolVersion: protocol.own,
         subqueryStepMs: minuteMs,
         queries,
         patienceMs,

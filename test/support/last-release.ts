@@ -9,15 +9,17 @@ import { programOf, repositoryRoot } from './servers.ts';
 const releaseCommits = {
   /** Only its chart and its Debian scripts are used, because what they have installed stays. */
   '0.3.0': '2d8c8a4657ac1af05de485bd1d1a3a7a3119b3d7',
-  /** The newest release below the floor. Calls itself 0.8.0-dev. */
+  /** The last release that always united all copies of a pair, which makes it an oracle. Calls itself 0.8.0-dev. */
   '0.8.0': '79a47eb768e21e116c8d1fd1d9bbde66aec0f9f7',
-  /** Calls itself 0.9.0-dev. */
+  /** The newest release below the floor. Calls itself 0.9.0-dev. */
   '0.9.0': '463a114bc20674e0bc02b180ee21407068f10dc3',
+  /** Calls itself 0.10.0-dev. */
+  '0.10.0': '7af2aa1bc7236cb2e8a689dfc6e1f37c1803fd64',
 } as const;
 
 export type ReleaseVersion = keyof typeof releaseCommits;
 
-export const lastReleaseVersion: ReleaseVersion = '0.9.0';
+export const lastReleaseVersion: ReleaseVersion = '0.10.0';
 
 function run(command: string, commandArguments: readonly string[], cwd: string, input?: Uint8Array): Buffer {
   const options = { cwd, maxBuffer: 1 << 30, ...(input ? { input } : {}) };

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hourMs, minuteMs, onBug, SeededRandom } from '../../base/index.ts';
-import { addBodies, companionOf, isCompanion, Labels, protocol, standInBitsOf } from '../../model/index.ts';
+import { addBodies, companionOf, isCompanion, Labels, standInBitsOf } from '../../model/index.ts';
 import { countingBytes } from '../../../test/fixtures/model/histograms.ts';
 import { PromqlEngine } from '../engine.ts';
 import { KnownSelectors } from '../known-selectors.ts';
@@ -41,7 +41,7 @@ function stored(series: readonly Labels[]): Pick<Queryable, 'select'> {
 }
 
 /** What two equal queries ask of nodes that have one of these series each. */
-async function requestsFor(series: readonly Labels[], text = 'count(m)', protocolVersion?: number): Promise<string[]> {
+async function requestsFor(series: readonly Labels[], text = 'count(m)'): Promise<string[]> {
   const asked: string[] = [];
   const cluster = Object.assign(new MemoryQueryable(), {
     select: (requests) => {
@@ -56,7 +56,7 @@ async function requestsFor(series: readonly Labels[], text = 'count(m)', protoco
       return { ...range, frames: await Promise.all(frames) };
     }),
   } satisfies Partial<Queryable>);
-  const view = seriesView(cluster, { replicaLabels: ReplicaLabels.withPods(), protocolVersion }, new KnownSelectors());
+  const view = seriesView(cluster, { replicaLabels: ReplicaLabels.withPods() }, new KnownSelectors());
   const ask = async (): Promise<string> => {
     const { value } = await new PromqlEngine().instantQuery({ text, timeMs: hourMs }, view, control);
     assert.ok(value.kind === 'vector' && value.values.length === 1, text);
@@ -79,20 +79,17 @@ test('the next query begins with the census that was needed', async () => {
   assert.deepEqual(await requestsFor(uneven), ['alike, summary, list, leads', 'list, leads']);
 });
 
-test('owners aggregate a recorded pair once the census has its past, which members of 0.9.0 are not asked for', async () => {
+test('owners aggregate a recorded pair once the census has its past', async () => {
   const named = (name: string): Labels[] => pair.map((labels) => labels.with('__name__', name));
   assert.deepEqual(await requestsFor(named('a:b:c'), 'count(a:b:c)'), ['alike, summary, leads', 'summary, leads']);
   const [first, second] = await requestsFor(named('a:b'), 'count(a:b)');
   assert.deepEqual([first, second], ['alike, summary, list, samples, samples', 'list, leads']);
-  const [, beforeUpgrade] = await requestsFor(named('a:b:c'), 'count(a:b:c)', protocol.floor);
-  assert.equal(beforeUpgrade, 'list, samples');
 });
 
-test('owners get a selector that names a stem only if all members know its meaning', async () => {
+test('owners get a selector that names a stem after a census', async () => {
   const pods = ['prom-0', 'prom-1'].map((pod) => m({ prometheus_replica: pod }));
   const text = 'count(m{prometheus_replica="prom-"}) == 1';
   assert.deepEqual(await requestsFor(pods, text), ['summary, leads', 'summary, leads']);
-  assert.deepEqual(await requestsFor(pods, text, protocol.floor), ['samples, samples', 'samples']);
 });
 
 test('floats on one node and histograms on another need a census, and the series that has both is selected once', async () => {

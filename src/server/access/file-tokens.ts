@@ -1,7 +1,6 @@
 // Finds a token in the web configuration files of all members. A revocation can't reach into those files, so it must name them.
 import type { WebConfig } from '../../access/index.ts';
 import { list, type Members, struct, text } from '../../cluster/members/index.ts';
-import { since } from '../../model/index.ts';
 
 /** The reply has the file and the line of each token that has this name, or one of these hashes. */
 export const fileTokensQuestion = {
@@ -20,7 +19,7 @@ interface SoughtToken {
 export interface FoundInFiles {
   /** A clause for each entry, with its member, file and line. */
   readonly places: readonly string[];
-  /** They have not responded, or are of a release that can't be asked. */
+  /** These members have not responded. */
   readonly uncheckedMembers: readonly string[];
 }
 
@@ -42,11 +41,7 @@ export class FileTokens {
   }
 
   async find(sought: SoughtToken): Promise<FoundInFiles> {
-    const { replies } = await this.#members.gather(
-      fileTokensQuestion,
-      sought,
-      ({ format }) => format >= since.fileTokens,
-    );
+    const { replies } = await this.#members.gather(fileTokensQuestion, sought);
     const checked = new Set(replies.map(([member]) => member));
     const elsewhere = replies.flatMap(([member, { places }]) => places.map((place) => `${member} has it in ${place}`));
     return {

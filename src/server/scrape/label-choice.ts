@@ -5,7 +5,7 @@
 // The history of a pair lacks the replica label that its servers' file has, so the look is repeated without labels of such names.
 import { errorMessage, reportIfBug, secondMs } from '../../base/index.ts';
 import { type DocumentSet, type Fact, factChange, globalName, hasFact } from '../../documents/index.ts';
-import { type Labels, replicaLabelName, since } from '../../model/index.ts';
+import { type Labels, replicaLabelName } from '../../model/index.ts';
 import { type Clock, type Log, StartGrace, type Timer } from '../../ports/index.ts';
 
 export interface LabelChoiceOptions {
@@ -16,8 +16,6 @@ export interface LabelChoiceOptions {
   storableLabels(omitsReplicaLabels?: boolean): Promise<Labels>;
   /** Whether any tenant has a series with all these labels, at any time. */
   hasSeries(labels: Labels): Promise<boolean>;
-  /** The lowest among the members. */
-  protocolVersion(): number;
   /** As in DocumentSpread. */
   spread(change: () => Promise<void>): Promise<void>;
 }
@@ -95,10 +93,10 @@ export class LabelChoice {
   }
 
   async #factsFor(labels: Labels): Promise<Fact[]> {
-    const { hasSeries, protocolVersion } = this.#options;
+    const { hasSeries } = this.#options;
     if (await hasSeries(labels)) return ['external-labels-stored'];
     const shared = labels.filter((name) => !replicaLabelName.test(name));
-    const mayOmit = shared.size > 0 && shared.size < labels.size && protocolVersion() >= since.omittedReplicaLabels;
+    const mayOmit = shared.size > 0 && shared.size < labels.size;
     // In this order, no member stores the replica label for a moment.
     return mayOmit && (await hasSeries(shared))
       ? ['replica-labels-omitted', 'external-labels-stored']

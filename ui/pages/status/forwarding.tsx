@@ -45,7 +45,7 @@ const columns = [
   {
     title: 'Queue holds',
     cell: ({ outageMsMax }: ListedForwarding) =>
-      typeof outageMsMax === 'number' ? `an outage of ${roughSpan(outageMsMax)}` : 'not known yet',
+      outageMsMax === null ? 'not known yet' : `an outage of ${roughSpan(outageMsMax)}`,
     isExtra: true,
   },
 ];
@@ -66,7 +66,7 @@ const unsentColumns = [
 const unsentRowsOf = (entries: readonly ListedForwarding[]): UnsentRow[] =>
   [...Map.groupBy(entries, ({ name }) => name)].flatMap(([name, all]) =>
     Object.entries(reasons).flatMap(([reason, why]) => {
-      const count = all.reduce((sum, { unsentCounts }) => sum + (unsentCounts?.[reason as UnsentReason] ?? 0), 0);
+      const count = all.reduce((sum, { unsentCounts }) => sum + (unsentCounts[reason as UnsentReason] ?? 0), 0);
       return count > 0 ? { name, why, count } : [];
     }),
   );
