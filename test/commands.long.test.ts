@@ -153,7 +153,8 @@ const here = {
   importBlocks: command('timbala import /var/lib/prometheus --label=region=eu'),
   takeSnapshot: command('curl -X POST http://localhost:9090/api/v1/admin/tsdb/snapshot'),
   importSnapshot: command('timbala import /var/lib/prometheus/snapshots/'),
-  takeOwnSnapshot: command('curl -X POST http://localhost:9080/api/v1/admin/tsdb/snapshot'),
+  makeSnapshotToken: command('timbala token create snapshots'),
+  takeOwnSnapshot: command('curl -X POST -H "Authorization: Bearer $(cat snapshots.token)"'),
   saveSnapshot: command('cp -a /var/lib/timbala/snapshots/'),
   removeSnapshot: command('rm -r /var/lib/timbala/snapshots/'),
   makeRoom: command('mkdir /var/lib/timbala/'),
@@ -230,7 +231,11 @@ test('the cluster of README.md forms, outlasts one node, and stops', { skip: wit
     '127.0.0.1:7930',
   ];
   const replacements = Object.fromEntries(written.map((each, index) => [each, addresses[index] ?? '']));
-  const terminal = new Terminal(repositoryRoot, {}, { '=/tmp/timbala-': `=${directory}/trial-`, ...replacements });
+  const terminal = new Terminal(
+    repositoryRoot,
+    {},
+    { '=/tmp/timbala-': `=${directory}/trial-`, 'timbala.key': join(directory, 'trial.key'), ...replacements },
+  );
   t.after(() => terminal.close());
   const [first, second] = addresses;
   const [stopOne = '', stopOthers = ''] = readme.match(/(?<=`)kill %[^`]+/g) ?? [];
@@ -244,6 +249,10 @@ test('the cluster of README.md forms, outlasts one node, and stops', { skip: wit
   await untilStopped(addresses[2]);
   await run(here.writeText, { 'localhost:9080': first ?? '' });
   assert.match(await run(here.query, { 'localhost:9080': second ?? '' }), /"42"/);
+  assert.equal(
+    (await fetch(`http://${first}/api/v1/admin/tsdb/delete_series?match[]=up`, { method: 'POST' })).status,
+    401,
+  );
   await terminal.paste(stopOthers);
   for (const address of [first, second]) await untilStopped(address);
 });
@@ -300,6 +309,7 @@ test('a snapshot is taken, saved and restored', { skip: withoutCurl }, async () 
   const timeMs = Date.now();
   const written = await postWrite(nodeUrl, writeBody([oneSample({ __name__: 'saved' }, timeMs, 7)]));
   assert.ok(written.ok, await written.text());
+  await run(here.makeSnapshotToken);
   const taken = await run(here.takeOwnSnapshot, { 'http://localhost:9080': nodeUrl });
   const [name = ''] = /(?<="name":")[^"]+/.exec(taken) ?? assert.fail(taken);
   const [documentedName = ''] = /(?<=snapshots\/)\S+/.exec(here.saveSnapshot) ?? [];

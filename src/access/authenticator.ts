@@ -1,4 +1,5 @@
-// Finds out who a request is from. A credential is a password, a token, a JWT, a browser's session, or proof of the key.
+// Finds out who a request is from. A credential is a password, a token, a JWT, a browser's session, or proof of the key or
+// of the local secret.
 //
 // Whatever can expire is judged at a given time. So a request that is under way can be identified again after a change, and does not
 // end merely because its credential has expired since it arrived.
@@ -9,6 +10,7 @@ import type { FileUsers } from './file-users.ts';
 import { keyCredentialPrefix, type KeyCredentials } from './key-credential.ts';
 import type { KnownTokens } from './known-tokens.ts';
 import type { LazySignOn } from './lazy-sign-on.ts';
+import { localCredentialPrefix, type LocalCredentials } from './local-credential.ts';
 import type { Identity } from './permissions.ts';
 import { tokensNotCurrent, unknownToken } from './refusals.ts';
 import { tokenPrefix } from './stored-tokens.ts';
@@ -21,6 +23,8 @@ export interface CredentialSources {
   readonly signOn: LazySignOn;
   readonly browsers: BrowserLogIns;
   hasProvider(): boolean;
+  /** Undefined on a node that has no local admins. */
+  localCredentials(): LocalCredentials | undefined;
 }
 
 interface SentSecret {
@@ -30,6 +34,7 @@ interface SentSecret {
 }
 
 const keyHolder: Identity = { name: 'key-file', roles: ['admin'] };
+const localAdmin: Identity = { name: 'local-admin', roles: ['admin'] };
 
 /** What the header Authorization has. Undefined for other schemes, and if it is malformed. */
 export function secretIn(request: HttpRequest): SentSecret | undefined {
@@ -60,7 +65,7 @@ export class Authenticator {
     const sent = secretIn(request);
     let who: Identity | undefined;
     try {
-      who = sent && (this.#sources.tokens.withSecret(sent.secret) ?? (await this.#ofOtherSecret(sent, atMs)));
+      who = sent && (this.#sources.tokens.withSecret(sent.secret) ?? (await this.#ofOtherSecret(sent, request, atMs)));
     } catch (error) {
       who = await browsers.userOf(request, atMs);
       if (!who) throw error;
@@ -68,9 +73,15 @@ export class Authenticator {
     return who ?? browsers.userOf(request, atMs);
   }
 
-  async #ofOtherSecret({ user, secret }: SentSecret, atMs: number): Promise<Identity | undefined> {
+  async #ofOtherSecret(
+    { user, secret }: SentSecret,
+    request: HttpRequest,
+    atMs: number,
+  ): Promise<Identity | undefined> {
     const { tokens, users } = this.#sources;
-    const who = await (user === undefined ? this.#ofBearer(secret.trim(), atMs) : users.withPassword(user, secret));
+    const who = await (user === undefined
+      ? this.#ofBearer(secret.trim(), request, atMs)
+      : users.withPassword(user, secret));
     if (who || !secret.trim().startsWith(tokenPrefix)) return who;
     if (!(await tokens.stored.catchUp())) throw tokensNotCurrent();
     const token = tokens.withSecret(secret);
@@ -78,7 +89,11 @@ export class Authenticator {
     throw new ApiError('unauthorized', unknownToken);
   }
 
-  async #ofBearer(secret: string, atMs: number): Promise<Identity | undefined> {
+  async #ofBearer(secret: string, request: HttpRequest, atMs: number): Promise<Identity | undefined> {
+    if (secret.startsWith(localCredentialPrefix)) {
+      const { serverAddress } = request;
+      return serverAddress && this.#sources.localCredentials()?.isValid(secret, serverAddress) ? localAdmin : undefined;
+    }
     if (secret.startsWith(keyCredentialPrefix))
       return this.#sources.keyCredentials.isValid(secret, atMs) ? keyHolder : undefined;
     return secret.includes('.') ? this.#ofJwt(secret, atMs) : undefined;

@@ -10,21 +10,29 @@ const listedCountMax = 20;
 
 export class RecentClients {
   readonly #clock: Clock;
-  /** The monotonic time of the last request, by the description of its client. */
-  readonly #lastMs = new LRUCache<string, number>({ max: listedCountMax + 1 });
+  readonly #keptMs: number;
+  /** The description of each client, and the monotonic time of its last request. */
+  readonly #clients = new LRUCache<string, { readonly text: string; readonly lastMs: number }>({
+    max: listedCountMax + 1,
+  });
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, keptMs = quietMs) {
     this.#clock = clock;
+    this.#keptMs = keptMs;
   }
 
-  note(client: string): void {
-    this.#lastMs.set(client, this.#clock.monotonicMs());
+  note(text: string, key = text): void {
+    this.#clients.set(key, { text, lastMs: this.#clock.monotonicMs() });
   }
 
-  /** Empty if none has come in the last `quietMinutes`. */
+  forget(key: string): void {
+    this.#clients.delete(key);
+  }
+
+  /** Empty if none has come lately. */
   get listed(): string {
-    const fromMs = this.#clock.monotonicMs() - quietMs;
-    const recent = [...this.#lastMs].flatMap(([client, lastMs]) => (lastMs > fromMs ? client : []));
+    const fromMs = this.#clock.monotonicMs() - this.#keptMs;
+    const recent = [...this.#clients.values()].flatMap(({ text, lastMs }) => (lastMs > fromMs ? text : []));
     return recent.slice(0, listedCountMax).sort().join(', ') + (recent.length > listedCountMax ? ' and others' : '');
   }
 }

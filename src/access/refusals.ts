@@ -2,6 +2,8 @@
 import { ApiError, errorAnswer, textAnswer } from '../api/index.ts';
 import type { HttpAnswer, HttpRequest } from '../ports/index.ts';
 import { keyCredentialPrefix } from './key-credential.ts';
+import { localCredentialPrefix } from './local-credential.ts';
+import { type AccessOptions, hasLocalAdmins } from './nameless.ts';
 import type { Identity } from './permissions.ts';
 import { grants, type Role } from './roles.ts';
 import type { WebConfig } from './web-settings.ts';
@@ -96,21 +98,25 @@ export function notPermitted(request: HttpRequest, reason: string, page: LogInPa
   return page && opensPage(request) ? { ...refusal, answer: page(reason) } : refusal;
 }
 
-/** Sends a person to the log-in page, and tells a program which header to send. `failure` says what is wrong with its token. */
+const challenges = {
+  Basic: 'Basic realm="Timbala", charset="UTF-8"',
+  Bearer: 'Bearer realm="Timbala", error="invalid_token"',
+};
+
+/** Sends a person to the log-in page, and tells a program which header to send. */
 export function notIdentified(
   request: HttpRequest,
-  needed: Role,
   page: LogInPage | undefined,
-  failure?: ApiError,
+  failure: ApiError,
+  scheme: keyof typeof challenges,
 ): Refusal {
-  const refusal = refusalBy(failure ?? new ApiError('unauthorized', whyNotIdentified(request, needed)), true);
+  const refusal = refusalBy(failure, true);
   if (page && opensPage(request)) return { ...refusal, answer: page() };
   const { answer } = refusal;
   if (answer.status !== 401) return refusal;
   const mode = request.header('sec-fetch-mode');
   // With this header, browsers open their own password dialog, even for requests of scripts.
-  const wanted = failure ? 'Bearer realm="Timbala", error="invalid_token"' : 'Basic realm="Timbala", charset="UTF-8"';
-  const challenge = mode === undefined || mode === 'navigate' ? { 'www-authenticate': wanted } : {};
+  const challenge = mode === undefined || mode === 'navigate' ? { 'www-authenticate': challenges[scheme] } : {};
   return {
     ...refusal,
     answer: { ...answer, headers: { ...answer.headers, 'cache-control': 'no-store', ...challenge } },
@@ -124,13 +130,35 @@ function opensPage(request: HttpRequest): boolean {
   return request.method === 'GET' && isPage;
 }
 
-function whyNotIdentified(request: HttpRequest, needed: Role): string {
+/** A caller without a valid credential, on a node with these options. */
+interface NamelessCaller extends AccessOptions {
+  readonly roles: readonly Role[];
+  readonly isCertified: boolean;
+}
+
+/** The text ends with the way in. */
+export function whyNotIdentified(request: HttpRequest, needed: Role, caller: NamelessCaller): string {
   const authorization = request.header('authorization');
   if (authorization?.includes(keyCredentialPrefix))
     return 'LOG_IN_REFUSED: the node does not have this key, or the two clocks differ by more than five minutes';
-  const what =
-    authorization === undefined
-      ? 'LOG_IN_NEEDED: log in with a name and a password, or with a token'
-      : 'LOG_IN_REFUSED: the name, the password or the token is wrong; a proxy may have sent its own Authorization header';
-  return `${what}. An operator makes a token with timbala token create NAME --role=${needed}`;
+  return `${whatIsLacking(authorization, caller)}. ${wayIn(needed, caller)}`;
+}
+
+function whatIsLacking(authorization: string | undefined, { roles, isCertified }: NamelessCaller): string {
+  if (authorization?.includes(localCredentialPrefix))
+    return 'LOG_IN_REFUSED: the secret in the data directory does not count through a proxy or a tunnel';
+  if (authorization !== undefined)
+    return 'LOG_IN_REFUSED: the name, the password or the token is wrong; a proxy may have sent its own Authorization header';
+  if (roles.length === 0) return 'LOG_IN_NEEDED: log in with a name and a password, or with a token';
+  const who = isCertified ? 'a certificate alone' : 'a client without a credential';
+  return `LOG_IN_NEEDED: ${who} has only the role${roles.length > 1 ? 's' : ''} ${roles.join(' and ')}`;
+}
+
+function wayIn(needed: Role, caller: NamelessCaller): string {
+  const token = `An operator makes a token with timbala token create NAME --role=${needed}`;
+  const where = hasLocalAdmins(caller) ? ", on the node's machine, as the node's user or with sudo" : '';
+  const other = caller.hasKey
+    ? 'A command can use --key-file instead'
+    : `Or add ${needed} to timbala.certificate_roles`;
+  return `${token}${where}${caller.isCertified ? `. ${other}` : ''}`;
 }

@@ -1,15 +1,9 @@
 // Decides at the start whether the options say clearly enough who may use HTTP. A node serves other machines without a credential only if
 // it was told to. After an upgrade, it refuses former clients only if it was told to. Each choice that a refusal prints must work.
 import { TimbalaError } from '../base/index.ts';
+import { type AccessOptions, servesOwnMachine } from './nameless.ts';
 import type { Role } from './roles.ts';
 import { authenticates, hasLogIn, type WebConfig } from './web-settings.ts';
-
-export interface AccessOptions {
-  readonly web: WebConfig;
-  readonly hasKey: boolean;
-  /** Of --allow-anonymous. Empty for `none`, and undefined if it has neither that nor roles. */
-  readonly anonymousRoles: readonly Role[] | undefined;
-}
 
 export interface StartFacts extends AccessOptions {
   /** Undefined if --http-bind-addr is not given. */
@@ -19,10 +13,6 @@ export interface StartFacts extends AccessOptions {
   /** A new value of --allow-anonymous must have `peers`. */
   readonly needsPlainPeers: boolean;
 }
-
-/** Such a node allows everything, and therefore listens only on loopback. */
-export const servesOwnMachine = ({ web, hasKey, anonymousRoles }: AccessOptions): boolean =>
-  !hasKey && !authenticates(web) && anonymousRoles === undefined;
 
 /** Why this web configuration file can't be used with these roles of --allow-anonymous. Undefined if it can. */
 export const logInConflict = (web: WebConfig, anonymousRoles: readonly Role[] = []): string | undefined =>
@@ -55,7 +45,7 @@ export function checkStart(facts: StartFacts): void {
   }
   if (hasKey || !bind || bind.isLoopback) return;
   throw refusal(
-    `anyone who reaches ${bind.text} could read, write and delete. Choose one:`,
+    `anyone who reaches ${bind.text} could read and write. Choose one:`,
     `--key-file=FILE asks for a credential. ${createKey}`,
     `${allow}read,write lets anyone read and write, but not delete`,
     loopback,
@@ -79,7 +69,7 @@ export function whoCanConnect(options: AccessOptions): { readonly who: string; r
   const { web, hasKey, anonymousRoles = [] } = options;
   if (servesOwnMachine(options))
     return {
-      who: 'only programs on this machine, which need no credential',
+      who: 'only programs on this machine, which read and write without a credential; commands that can read the data directory are admins',
       remedy: 'to let others in, run timbala key create FILE, and restart with --key-file=FILE',
     };
   const ways = [

@@ -72,6 +72,7 @@ test('a file whose entries are all commented out sets nothing', () => {
     headers: {},
     users: new Map(),
     roles: new Map(),
+    certificateRoles: undefined,
     tenants: new Map(),
     series: new Map(),
     tokens: [],

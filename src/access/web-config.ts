@@ -7,8 +7,10 @@ import * as z from 'zod';
 import { hourMs, minuteMs, secondMs } from '../base/index.ts';
 import type { HttpTls } from '../ports/index.ts';
 import { ConfigFile, numberOf } from '../documents/yaml/index.ts';
+import { countsCertificates } from './nameless.ts';
 import { oidcSection, oidcSettingsOf } from './oidc-config.ts';
 import { checkRestriction, permissionKeys, seriesExpected } from './permissions.ts';
+import { roleNames } from './roles.ts';
 import { hasLogIn, type WebConfig } from './web-settings.ts';
 
 const text = z.string();
@@ -121,6 +123,7 @@ const httpSection = z.strictObject({
 });
 
 const { roles, tenants, series } = permissionKeys;
+const certificateRolesExpected = `expected a list, which may be empty, of the roles ${roleNames.join(', ')}`;
 const hashExpected = 'expected a bcrypt hash, as printed by `htpasswd -nBC 10 ""`';
 const bcryptHash = z.string(hashExpected).regex(/^\$2[aby]\$\d\d\$[./A-Za-z0-9]{53}$/, hashExpected);
 const sha256 = z
@@ -136,6 +139,7 @@ export const webFileShape = z.strictObject({
   timbala: z
     .strictObject({
       roles: z.record(text, roles).optional(),
+      certificate_roles: z.array(z.enum(roleNames), certificateRolesExpected).optional(),
       tenants: z.record(text, tenants).optional(),
       series: z.record(text, series).optional(),
       tokens: z
@@ -168,6 +172,7 @@ export function parseWebConfig(yaml: string, path: string, readNamed: (path: str
     headers: Object.fromEntries(headers.flatMap(([name, value]) => (value ? [[name.toLowerCase(), value]] : []))),
     users: new Map(Object.entries(sections.basic_auth_users ?? {})),
     roles: new Map(Object.entries(sections.timbala?.roles ?? {})),
+    certificateRoles: sections.timbala?.certificate_roles,
     tenants: new Map(Object.entries(sections.timbala?.tenants ?? {})),
     series: new Map(Object.entries(sections.timbala?.series ?? {})),
     tokens: (sections.timbala?.tokens ?? []).map(({ series: permitted, ...token }) => ({ ...token, permitted })),
@@ -175,8 +180,21 @@ export function parseWebConfig(yaml: string, path: string, readNamed: (path: str
     rateLimit: interval > 0 ? { intervalMs: interval, burst } : undefined,
     placeOf: (at) => file.placeOf(at),
   };
+  checkCertificateRoles(config, file);
   checkLogIn(config, file);
   return config;
+}
+
+/** Without a value or an effect, the key would leave clients other roles than the operator believes. */
+function checkCertificateRoles(config: WebConfig, file: ConfigFile): void {
+  const at = ['timbala', 'certificate_roles'];
+  if (file.valueAt(at) === undefined) return;
+  if (!config.certificateRoles) throw file.mistake(at, 'is empty; list the roles, or write [] for none');
+  if (countsCertificates(config)) return;
+  const why = hasLogIn(config)
+    ? 'with a login in this file, a certificate alone admits nobody; remove this key'
+    : 'no certificate is verified; set client_auth_type: RequireAndVerifyClientCert and client_ca_file';
+  throw file.mistake(at, `has no effect, because ${why}`);
 }
 
 /** Tells this file from that of --config-file, for `timbala config check`. */
@@ -260,7 +278,7 @@ function checkLogIn(config: WebConfig, file: ConfigFile): void {
   for (const [index, token] of config.tokens.entries())
     checkRestriction(token, file, ['timbala', 'tokens', `${index}`, 'series']);
   if (!hasLogIn(config)) {
-    const consequence = 'anyone could read, write and delete';
+    const consequence = 'anyone could read and write';
     refuseEmpty(file, [], ['basic_auth_users', 'timbala'], consequence);
     if (file.valueAt(['timbala', 'tokens']) === undefined) return;
     const what = `there is no token and no user, so ${consequence}; add one`;

@@ -25,6 +25,8 @@ export interface WebConfig {
   readonly users: ReadonlyMap<string, string>;
   /** A user without an entry may read and write. */
   readonly roles: ReadonlyMap<string, readonly Role[]>;
+  /** Of a client that has a verified certificate, and no other credential. Undefined: it may read and write. */
+  readonly certificateRoles: readonly Role[] | undefined;
   /** Only users that are bound. */
   readonly tenants: ReadonlyMap<string, Tenants>;
   /** Only users that may read no more than some series. */
@@ -45,6 +47,7 @@ export const noWebConfig: WebConfig = {
   headers: {},
   users: new Map(),
   roles: new Map(),
+  certificateRoles: undefined,
   tenants: new Map(),
   series: new Map(),
   tokens: [],

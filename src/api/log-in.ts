@@ -24,6 +24,8 @@ interface LoggedIn {
 export interface LogInControl {
   /** False: anyone who can connect may do everything. */
   isOn(): boolean;
+  /** False: anyone who can connect has this role. */
+  isNeededFor(role: 'read' | 'write' | 'backup' | 'rules' | 'admin'): boolean;
   hasPasswords(): boolean;
   hasTokens(): boolean;
   /** Undefined unless browsers can log in at a provider. */
@@ -116,7 +118,9 @@ autocomplete="username" autocapitalize="none" spellcheck="false" required${user 
 <label>Password <input name="password" type="password" autocomplete="current-password" required${user && ' autofocus'}></label>`;
 const tokenField =
   '<label>Token <input name="password" type="password" autocomplete="current-password" required autofocus></label>';
-const tokenAdvice = 'An operator makes a token with<br><code>timbala token create NAME --role=read</code>';
+/** Where everybody may read, people log in to change something. */
+const tokenAdvice = (control: LogInControl): string =>
+  `An operator makes a token with<br><code>timbala token create NAME --role=${control.isNeededFor('read') ? 'read' : 'admin'}</code>`;
 
 interface PageContent {
   readonly to: string;
@@ -145,7 +149,7 @@ function pageAnswer(control: LogInControl, status: number, { to, message, up, us
   const form = `<form method="post"${up === undefined ? '>' : ` action="${up}login">${wanted}`}
 ${control.hasPasswords() ? passwordFields(user) : tokenField}
 <button>Log in</button>
-<p>${control.hasPasswords() ? 'A token works as the password of any name. ' : ''}${tokenAdvice}</p>
+<p>${control.hasPasswords() ? 'A token works as the password of any name. ' : ''}${tokenAdvice(control)}</p>
 </form>`;
   const parts = [
     message && `<p role="alert">${message}</p>`,

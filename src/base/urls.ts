@@ -32,3 +32,5 @@ export function proxyUrlOf(text: string): URL | undefined {
     ? url
     : undefined;
 }
+
+export const isLoopback = (host: string): boolean => /^(?:localhost|::1|(?:::ffff:)?127(?:\.\d+){3})$/i.test(host);

@@ -4,12 +4,15 @@ import { protocol, protocolHeader } from '../model/index.ts';
 import { networkReason, type OutgoingRequest, readTextSync, readTlsFiles, requestHttp } from '../node/index.ts';
 import { type Environment, httpAddressVariable, tlsVariables, tokenVariables } from './variables.ts';
 import { type Credentials, credentialsOf } from './credentials.ts';
+import { LocalAdmin } from './local-admin.ts';
 
 export interface AskedNode {
   /** Without user and password. */
   readonly url: string;
   readonly host: string;
   readonly credentials?: Credentials | undefined;
+  /** Only a command without `credentials` has one. */
+  readonly localAdmin?: LocalAdmin | undefined;
   readonly headers: Readonly<Record<string, string>>;
   readonly tls: OutgoingRequest['tls'];
 }
@@ -33,12 +36,14 @@ export function nodeAt(address: string, environment: Environment = process.env):
     url.searchParams.get(name) ?? environment[tlsVariables[name]];
   const files = { caFile: fileOf('ca_file'), certFile: fileOf('cert_file'), keyFile: fileOf('key_file') };
   const tls = url.protocol === 'https:' ? readTlsFiles(files, 'CLUSTER_NOT_REACHED', readTextSync) : undefined;
-  return { url: `${url.origin}${url.pathname.replace(/\/$/, '')}`, host: url.host, credentials, headers: {}, tls };
+  const base = `${url.origin}${url.pathname.replace(/\/$/, '')}`;
+  const localAdmin = credentials ? undefined : new LocalAdmin(base, tls);
+  return { url: base, host: url.host, credentials, localAdmin, headers: {}, tls };
 }
 
 /** As `requestHttp`, with the log-in and the certificates for this node. `path` begins with a slash. */
 export async function requestNode(
-  { url, credentials, headers, tls }: AskedNode,
+  { url, credentials, localAdmin, headers, tls }: AskedNode,
   path: string,
   request: OutgoingRequest = {},
 ): Promise<Response> {
@@ -50,6 +55,7 @@ export async function requestNode(
       ...headers,
       ...request.headers,
     },
+    authorize: localAdmin && ((server) => localAdmin.authorization(server, request.signal)),
     tls,
   });
 }
@@ -140,6 +146,11 @@ export function answerFailure(node: AskedNode, status: number, body: string, rol
     if (kind === 'key') return { reason, remedy: `compare ${source} with the node's --key-file` };
     if (kind === 'password')
       return { reason, remedy: `correct the name and the password in ${logIn}, and leave out --http-addr` };
+    if (node.localAdmin?.isShutOut)
+      return {
+        reason,
+        remedy: `this account can't read the node's data directory, so run the command with sudo${orToken}`,
+      };
     return { reason, remedy: `to log in, give --key-file; or set ${logIn}, and leave out --http-addr${orToken}` };
   }
   if (status === 413 && !/[A-Z]_TOO_LARGE/.test(reason)) {

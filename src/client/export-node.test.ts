@@ -27,7 +27,7 @@ async function startNode(t: TestContext, answers: Answer[], isPartial = false): 
     },
   };
   const warn = (warning: string): void => void warnings.push(warning);
-  return [exportNodeAt(nodeAt(`127.0.0.1:${port}`), { clock, isPartial, warn }), warnings];
+  return [exportNodeAt(nodeAt(`127.0.0.1:${port}`, { TIMBALA_TOKEN: 'any' }), { clock, isPartial, warn }), warnings];
 }
 
 const fail =

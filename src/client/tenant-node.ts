@@ -1,5 +1,5 @@
-// The node of a command that acts for a tenant. While tenants are off, a node ignores the header of a user who is not bound.
-// The command would then read or change the tenant `default`. So it first asks which tenant the node has taken.
+// The node of a command that acts for a tenant. It first asks which tenant the node has taken, because a node of 0.10.0
+// ignores the header of a user who is not bound. The command would then read or change the tenant `default`.
 import { TimbalaError } from '../base/index.ts';
 import { defaultTenant } from '../model/index.ts';
 import { answerFailure, type AskedNode, askNode, nodeAt, notReached } from './asked-node.ts';
@@ -28,6 +28,6 @@ export async function tenantNode({
   const taken = await tenantsAt(node);
   if ((taken.join() || defaultTenant) === tenant) return node;
   const has = taken.length === 0 ? 'has no tenant' : `has the tenants ${taken.join(', ')}`;
-  const remedy = `Log in as a user that has ${tenant} or '*' in timbala.tenants of the web configuration file`;
+  const remedy = `Use a token from timbala token create NAME --role=ROLE --tenant=${tenant}`;
   throw new TimbalaError('TENANT_REFUSED', `${node.url}: this user ${has}; nothing was done. ${remedy}`);
 }

@@ -1,8 +1,11 @@
 // HTTP requests whose body is at hand, and whose answer is a stream. `fetch` is of no use for them: it refuses the ports that browsers
 // block, such as 6000 and 10080, and a node may listen on any port.
-import type { IncomingMessage } from 'node:http';
+import { once } from 'node:events';
+import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { hasCode, minuteMs } from '../base/index.ts';
+import type { SocketAddress } from '../ports/index.ts';
 import { type Route, startRequest } from './outgoing/request.ts';
 
 const idleMsMax = 5 * minuteMs;
@@ -16,6 +19,8 @@ export interface OutgoingRequest extends Route {
   readonly method?: string;
   /** Names in lower case. */
   readonly headers?: Readonly<Record<string, string>>;
+  /** Makes the header Authorization for the server that the connection has reached. Undefined: the request has none. */
+  readonly authorize?: ((server: SocketAddress) => Promise<string | undefined>) | undefined;
   readonly body?: Uint8Array;
   readonly signal?: AbortSignal;
 }
@@ -27,8 +32,9 @@ export interface OutgoingRequest extends Route {
 export async function requestHttp(address: string, request: OutgoingRequest = {}): Promise<Response> {
   let url = new URL(address);
   const headers = { ...request.headers };
+  let { authorize } = request;
   for (let count = 0; ; count++) {
-    const answer = await sendHttp(url, { ...request, headers });
+    const answer = await sendHttp(url, { ...request, headers, authorize });
     const { statusCode: status = 0, headers: given } = answer;
     if (!redirects.has(status) || given.location === undefined || count === redirectsMax) {
       const init = {
@@ -42,14 +48,17 @@ export async function requestHttp(address: string, request: OutgoingRequest = {}
     answer.resume();
     const next = new URL(given.location, url);
     // The log-in is meant for one server only.
-    if (next.origin !== url.origin) delete headers['authorization'];
+    if (next.origin !== url.origin) {
+      delete headers['authorization'];
+      authorize = undefined;
+    }
     url = next;
   }
 }
 
 /** Follows no redirect. */
 export function sendHttp(url: URL, outgoing: OutgoingRequest): Promise<IncomingMessage> {
-  const { method, headers, body, signal } = outgoing;
+  const { method, headers, body, signal, authorize } = outgoing;
   return new Promise((resolve, reject) => {
     const sent = startRequest(url, { method, headers, signal, idleMs: idleMsMax }, outgoing);
     let isAnswered = false;
@@ -62,6 +71,20 @@ export function sendHttp(url: URL, outgoing: OutgoingRequest): Promise<IncomingM
       if (sent.reusedSocket && !isAnswered && hasCode(error, 'ECONNRESET')) resolve(sendHttp(url, outgoing));
       else reject(signal?.aborted ? signal.reason : error);
     });
-    sent.end(body);
+    if (!authorize) return void sent.end(body);
+    addAuthorization(sent, authorize).then(
+      () => sent.end(body),
+      (error: Error) => sent.destroy(error),
+    );
   });
+}
+
+async function addAuthorization(
+  sent: ClientRequest,
+  authorize: NonNullable<OutgoingRequest['authorize']>,
+): Promise<void> {
+  const [socket] = (await once(sent, 'socket')) as [Socket];
+  if (socket.connecting) await once(socket, 'connect');
+  const authorization = await authorize({ host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 });
+  if (authorization !== undefined) sent.setHeader('authorization', authorization);
 }

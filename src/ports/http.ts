@@ -13,6 +13,12 @@ export interface BodyReservation {
   onAbandon(abandon: ((error: Error) => void) | undefined): void;
 }
 
+/** One end of a connection. `host` is an IP address. */
+export interface SocketAddress {
+  readonly host: string;
+  readonly port: number;
+}
+
 export interface HttpRequest {
   readonly method: string;
   /** Percent-encoded, without the query string. */
@@ -27,6 +33,8 @@ export interface HttpRequest {
   readonly contentLength: number | undefined;
   /** IP address of the other end of the connection, which may be a proxy. Empty if unknown. */
   readonly clientAddress: string;
+  /** The node's own end of the connection. Undefined if unknown. */
+  readonly serverAddress?: SocketAddress | undefined;
   /** True if the client has shown a certificate that the server's CA has signed. */
   readonly hasVerifiedCertificate?: boolean | undefined;
   /** The name of the user or token. Empty or undefined without a log-in. */
@@ -39,7 +47,7 @@ export interface HttpRequest {
   readonly permitted?: readonly (readonly (readonly [string, '=' | '!=' | '=~' | '!~', string])[])[] | undefined;
   /** True if its user or token is bound to tenants. */
   readonly isBound?: boolean;
-  /** True for an `admin` that is not limited to some tenants, and without a log-in. */
+  /** True if it sees the whole node: an `admin` that is not limited to some tenants, or any client of a node without access settings. */
   readonly isOperator?: boolean;
   readonly isAdmin?: boolean;
   /** True if `max_sample_age` does not limit it. */

@@ -15,7 +15,18 @@ const v1 = (names: string): string[] => names.split(/\s+/).map((name) => `/api/v
 
 /** By the access that they need, then by what they mean for tenants. */
 const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly string[]>>>> = {
-  public: { none: ['/-/healthy', '/-/may-stop', '/-/ready', '/login', '/logout', '/oidc-login', '/oidc-callback'] },
+  public: {
+    none: [
+      '/-/data-directory',
+      '/-/healthy',
+      '/-/may-stop',
+      '/-/ready',
+      '/login',
+      '/logout',
+      '/oidc-login',
+      '/oidc-callback',
+    ],
+  },
   read: {
     own: [
       ...v1(

@@ -14,15 +14,17 @@ import { statusRoutes } from './status/routes.ts';
 import { storageRoutes } from './storage/routes.ts';
 import { writeRoutes } from './write/routes.ts';
 
-export function nodeRoutes(services: NodeServices, { logIn }: HttpFront, reload: () => Promise<void>): NodeRoute[] {
+export function nodeRoutes(services: NodeServices, front: HttpFront, reload: () => Promise<void>): NodeRoute[] {
   const { config, facts, ports, queue, otlp, writeReport, usualOffset, queries, activity } = services;
   const { storage, configuration, globals, scraping, reporter } = services;
   const { clock, disk } = ports;
+  const { logIn } = front;
   const routes = [
     ...writeRoutes({ clock, queue, otlp, writeReport, usualOffset, forwarding: services.forwarding }),
     ...queryRoutes({ config, queries, activity }),
     ...documentRoutes(services.documents, services.tenantSwitch),
     ...tokenRoutes(services.tokens),
+    front.localAdmins.route,
     ...reloadRoutes(reload),
     ...statusRoutes({
       config,
@@ -54,7 +56,7 @@ export function nodeRoutes(services: NodeServices, { logIn }: HttpFront, reload:
     ...profileRoutes(ports.threads, clock),
     ...pageRoutes(facts.interfaceFiles, logIn),
   ].map((each) => (each.access === 'backup' ? { ...each, handler: services.queryLog.logging(each.handler) } : each));
-  const about = { version: facts.version, externalUrl: config.externalUrl, isLogInOn: () => logIn.isOn() };
+  const about = { version: facts.version, externalUrl: config.externalUrl, logIn };
   const details = { answerType: 'application/yaml', tenancy: 'none' } as const;
   routes.push(route('read', 'GET /api/v1/openapi.yaml', 'This document', openApiHandler(routes, about), details));
   return routes;

@@ -7,10 +7,10 @@ import { askUser, chooseTenant, user } from '../base/user.ts';
 // The browser keeps the pages of its history, with their results. They are hidden meanwhile and loaded again, so that Back shows nothing
 // after a logout.
 addEventListener('pagehide', ({ persisted }) => {
-  if (persisted && user.value?.isLogInOn) document.documentElement.style.display = 'none';
+  if (persisted && user.value?.name) document.documentElement.style.display = 'none';
 });
 addEventListener('pageshow', ({ persisted }) => {
-  if (persisted && user.value?.isLogInOn) location.reload();
+  if (persisted && user.value?.name) location.reload();
 });
 
 function LogOut() {

@@ -19,6 +19,8 @@ import {
   writeBody,
   writeHeaders,
 } from '../../../test/fixtures/server/node.ts';
+import { newToken } from '../../../test/fixtures/server/tokens.ts';
+import { askApi, nodeAt } from '../../client/index.ts';
 
 /** The lowest cost that bcrypt allows, to be fast. */
 const hashOf = (password: string): string => hashSync(password, 4);
@@ -301,6 +303,30 @@ suite('certificates', { skip: hasOpenssl ? false : 'SKIPPED, NOT PROVED: no open
         assert.deepEqual(await Promise.all(['grafana', 'forged', ''].map((client) => statusOf(url, client))), expected);
       await withNode(yaml, ask, { 'key-file': newKeyFile() });
     }
+  });
+
+  test('the Status page warns while a certificate can go around the tokens, until the file says what it may do', async () => {
+    const key = newKeyFile();
+    const yaml = section(
+      'node',
+      `  client_ca_file: ${inFolder('ca.crt')}\n  client_auth_type: VerifyClientCertIfGiven\n`,
+    );
+    const check = async ({ url, node }: TestNode, file: string): Promise<void> => {
+      const address = `${url.replace('http:', 'https:')}?ca_file=${inFolder('ca.crt')}`;
+      const problems = async (): Promise<string> =>
+        JSON.stringify(await askApi(nodeAt(address, { TIMBALA_KEY_FILE: key }), 'status/node'));
+      assert.equal(await statusOf(url, 'grafana'), 200);
+      assert.doesNotMatch(await problems(), /certificate_roles/);
+      await newToken(address, key, 'grafana', '--role=read');
+      assert.match(await problems(), /came without a token: 127.0.0.1 \(read\).*certificate_roles/);
+      writeFileSync(file, `${yaml}timbala: {certificate_roles: }`);
+      await assert.rejects(node.reload(), /certificate_roles.* is empty/);
+      writeFileSync(file, `${yaml}timbala: {certificate_roles: []}`);
+      await node.reload();
+      assert.equal(await statusOf(url, 'grafana'), 401);
+      assert.doesNotMatch(await problems(), /certificate_roles/);
+    };
+    await withNode(yaml, check, { 'key-file': key });
   });
 
   test('a file that loses its rules for clients lets nobody more in, and later changes still apply', async () => {

@@ -1,9 +1,21 @@
 // Tells operators of clients that need their attention. Many senders hide the text of an error, so the node must name the cause itself.
 import { AnonymousClients, quietMinutes, RecentClients, type Role } from '../../access/index.ts';
 import { type Problem, summarizeSender } from '../../api/index.ts';
+import { dayMs, isLoopback } from '../../base/index.ts';
 import type { Clock, HttpRequest } from '../../ports/index.ts';
+import type { NodeConfig } from '../ground/config.ts';
+import type { HostPort } from '../ground/options.ts';
 
 const textLengthMax = 120;
+/** A nightly job is listed until its next run, and over a weekend. */
+const refusedBackupDays = 3;
+
+/** Reading and writing from the node's own machine is what a node without a key allows too. */
+export const isOpenBesideKey = ({ keyFile, anonymousRoles = [] }: NodeConfig, { host }: HostPort): boolean =>
+  keyFile !== undefined && anonymousRoles.some((role) => !isLoopback(host) || (role !== 'read' && role !== 'write'));
+
+/** The remedy that follows the cause is for the client, and would be the same in each entry. */
+const causeOf = (reason: string): string => (reason.split(/; |\. /, 1)[0] ?? '').slice(0, textLengthMax);
 
 /** Behind a proxy, all clients have its address. */
 function clientText(request: HttpRequest, user: string): string {
@@ -17,30 +29,34 @@ export class ClientProblems {
   /** Only while a node with a key has anonymous roles. */
   readonly #anonymous: AnonymousClients | undefined;
   readonly #refusedSenders: RecentClients;
-  readonly #namingTenants: RecentClients;
+  readonly #refusedBackups: RecentClients;
+  readonly #certified: RecentClients;
 
   constructor(clock: Clock, isOpenBesideKey: boolean) {
     this.#anonymous = isOpenBesideKey ? new AnonymousClients(clock) : undefined;
     this.#refusedSenders = new RecentClients(clock);
-    this.#namingTenants = new RecentClients(clock);
+    this.#refusedBackups = new RecentClients(clock, refusedBackupDays * dayMs);
+    this.#certified = new RecentClients(clock);
   }
 
-  noteAnonymous({ clientAddress }: HttpRequest, needed: Role): void {
-    this.#anonymous?.note(clientAddress, needed);
+  noteNameless({ clientAddress }: HttpRequest, needed: Role, nameless: 'anonymous' | 'certified'): void {
+    if (nameless === 'anonymous') this.#anonymous?.note(clientAddress, needed);
+    else this.#certified.note(`${clientAddress} (${needed})`);
   }
 
   noteRefusedSender(request: HttpRequest, user: string, reason: string): void {
-    // The remedy that follows is for the sender, and would be the same in each entry.
-    const [cause = ''] = reason.split(/; |\. /, 1);
-    this.#refusedSenders.note(`${clientText(request, user)} (${cause.slice(0, textLengthMax)})`);
+    this.#refusedSenders.note(`${clientText(request, user)} (${causeOf(reason)})`);
   }
 
-  noteIgnoredTenant(request: HttpRequest, user: string, header: string): void {
-    this.#namingTenants.note(`${clientText(request, user)} (${header.slice(0, textLengthMax)})`);
+  /** `reason`: undefined if it is admitted, which ends the entry of its address. */
+  noteBackup(request: HttpRequest, user: string, reason: string | undefined): void {
+    const { clientAddress } = request;
+    if (reason === undefined) this.#refusedBackups.forget(clientAddress);
+    else this.#refusedBackups.note(`${clientText(request, user)} (${causeOf(reason)})`, clientAddress);
   }
 
   /** They name addresses and users, so they are for operators. `olderTokens`: the names of those that are older than the key. */
-  problems(olderTokens: () => readonly string[]): Problem[] {
+  problems(olderTokens: () => readonly string[], bypassesTokens: boolean): Problem[] {
     const problems: Problem[] = [];
     const warn = (listed: string, what: string, remedy: string): void => {
       if (listed !== '') problems.push({ level: 'warning', what: `${what}: ${listed}.`, remedy });
@@ -52,10 +68,20 @@ export class ClientProblems {
       'Give each a token with the role write and its tenant, or stop it. Most senders keep their samples for a while, and send them then.',
     );
     warn(
-      this.#namingTenants.listed,
-      `${lately} these clients had no tenants but named one in X-Scope-OrgID, and were served as the tenant default`,
-      'Remove the header from each, or give it a token with --tenant. Once any user has a tenant, such requests are refused.',
+      this.#refusedBackups.listed,
+      `In the last ${refusedBackupDays} days, the latest backup, comparison or snapshot of these clients was refused for its credential`,
+      'Give each a token from timbala token create NAME --role=backup, or --role=admin for snapshots. Then run it again.',
     );
+    if (bypassesTokens) {
+      const { listed } = this.#certified;
+      const clients = listed && ` ${lately} these came without a token: ${listed}.`;
+      problems.push({
+        level: 'warning',
+        what: `A client with a certificate can leave out its token, and may then read and write.${clients}`,
+        remedy:
+          'Set timbala.certificate_roles in the web configuration file: [] once all clients have tokens, or [read, write] to keep this.',
+      });
+    }
     if (!this.#anonymous) return problems;
     warn(
       olderTokens().join(', '),

@@ -74,7 +74,7 @@ test('each choice that a refusal prints lets the node start', async () => {
 });
 
 test('an earlier directory is unchanged by a refusal, and is checked only until it has passed', async () => {
-  const first = await startTestNode();
+  const first = await startTestNode(undefined, { 'allow-anonymous': '' });
   await first.node.ready.finally(() => first.node.close());
   const { disk } = first;
   assert.match(JSON.stringify(first.log.infos[0]), /http-access.*only programs on this machine.*key create/);

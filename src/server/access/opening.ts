@@ -1,9 +1,9 @@
 // Reads the web configuration file and the keys, and checks who may use HTTP, before a start changes anything in the data directory.
 import { checkStart, noWebConfig, servesOwnMachine, type WebConfig, whoCanConnect } from '../../access/index.ts';
-import { hasCode } from '../../base/index.ts';
+import { hasCode, isLoopback } from '../../base/index.ts';
 import type { Clock, Disk, Log, OperatorFiles } from '../../ports/index.ts';
 import { stateFiles, StateFiles } from '../../storage/index.ts';
-import { formatHostPort, isLoopback, type NodeConfig } from '../ground/config.ts';
+import { formatHostPort, type NodeConfig } from '../ground/config.ts';
 import type { HostPort } from '../ground/options.ts';
 import { openWebConfig, type WatchedWebConfig } from './watched-config.ts';
 

@@ -95,7 +95,7 @@ test('the other refusals of OTLP are Status messages too', async (t) => {
   }
 });
 
-test('a leftover X-Scope-OrgID is listed while tenants are off, and refused once they are on', async (t) => {
+test('a client without tenants may name only default, whether tenants are on or not', async (t) => {
   const { url } = await start(t, { 'key-file': key, 'allow-anonymous': 'admin' });
   const unbound = bearer(await newToken(url, key, 'grafana', '--role=read,write'));
   const statusesWith = async (tenant: string): Promise<number[]> => {
@@ -107,9 +107,8 @@ test('a leftover X-Scope-OrgID is listed while tenants are off, and refused once
   };
   const served = [204, 200, 204, 200];
   assert.deepEqual(await statusesWith('default'), served);
-  assert.doesNotMatch(await textAt(`${url}/api/v1/status/node`), /X-Scope-OrgID/);
-  assert.deepEqual(await statusesWith('mimir'), served);
-  assert.match(await textAt(`${url}/api/v1/status/node`), /X-Scope-OrgID.*grafana with node at 127.0.0.1 \(mimir\)/);
+  assert.deepEqual(await statusesWith('mimir'), [511, 403, 511, 403]);
+  assert.match(await textAt(`${url}/api/v1/status/node`), /grafana with node at 127.0.0.1 \(TENANT_REFUSED/);
 
   await write(url, 'up', bearer(await newToken(url, key, 'shop', '--role=write', '--tenant=shop')));
   for (const tenant of ['mimir', 'default|shop']) assert.deepEqual(await statusesWith(tenant), [511, 403, 511, 403]);
@@ -125,7 +124,7 @@ test('max_sample_age limits a client without a credential, unless it is a comman
   const file = join(dirname(key), 'limits.yml');
   writeFileSync(file, 'timbala: {limits: {max_sample_age: 30d}}');
   for (const [roles, expected] of [
-    ['', 'command'],
+    ['', ''],
     ['admin', 'command'],
     ['read,write', ''],
     ['admin,import', 'command sender'],

@@ -3,6 +3,7 @@ import {
   blankEntriesOf,
   blankRemedy,
   blankTokensIn,
+  countsCertificates,
   Gate,
   type GatePorts,
   noSession,
@@ -50,16 +51,20 @@ export class WebAccess {
     this.#storedTokens = storedTokens;
     this.#config = web;
     this.#keys = keys;
-    // The check at the start has kept a node with neither option on loopback, unless its file lets no stranger in.
-    const anonymousRoles = node.anonymousRoles ?? (node.keyFile === undefined ? ['admin'] : []);
-    this.gate = new Gate(web, ports, keys, { anonymousRoles, storedTokens });
+    this.gate = new Gate(web, ports, keys, { anonymousRoles: node.anonymousRoles, storedTokens });
     this.#refusals = new RefusalLog(ports.clock, ports.log);
     this.gate.onRefused = (request, refused) => this.#refusals.note(request, refused);
   }
 
-  /** False: anyone who reaches the port may do everything. */
+  /** False: the node has no access settings, or anyone who reaches the port may do everything. */
   get hasAuthentication(): boolean {
-    return this.gate.isLogInOn || this.tls?.clients === 'verified';
+    return (this.gate.isLogInOn && !this.gate.servesOwnMachine) || this.tls?.clients === 'verified';
+  }
+
+  /** True if a client can leave out its token, and get roles for its certificate that nobody has chosen. */
+  get bypassesTokens(): boolean {
+    const web = this.#config;
+    return countsCertificates(web) && !web.certificateRoles && this.#storedTokens.accepted.length > 0;
   }
 
   get tls(): HttpTls | undefined {
@@ -148,6 +153,7 @@ export class WebAccess {
       !this.tls && request.header('origin')?.startsWith('http:') ? { ...site, isSecure: false } : site;
     return {
       isOn: () => gate.isLogInOn,
+      isNeededFor: (role) => gate.needsCredential(role),
       hasPasswords: () => this.#config.users.size > 0,
       hasTokens: () => this.#config.tokens.length + this.#storedTokens.accepted.length > 0,
       provider: () => browsers.atProvider(site),

@@ -3,7 +3,7 @@ import ipaddr from 'ipaddr.js';
 import type { Role } from '../../access/index.ts';
 import type { InterfaceFiles } from '../../api/index.ts';
 import type * as z from 'zod';
-import { TimbalaError, maskedUrl } from '../../base/index.ts';
+import { TimbalaError, maskedUrl, isLoopback } from '../../base/index.ts';
 import type { OtlpSettings } from '../../wire/index.ts';
 import { type HostPort, type OptionName, optionNames, options, type RetentionOption } from './options.ts';
 
@@ -118,12 +118,12 @@ export function parseConfig(
   const keyFile = parse('key-file');
   const { roles: anonymousRoles, allowsPeers } = parse('allow-anonymous');
   if (isClustered && !isLoopback(gossipBind.host) && keyFile === undefined && !allowsPeers) {
-    const words = ['peers', ...(anonymousRoles ?? (parse('web-config-file') ? [] : ['admin']))].join();
+    const words = ['peers', ...(anonymousRoles ?? (parse('web-config-file') ? [] : ['read', 'write']))].join();
     throw new TimbalaError(
       'ACCESS_NOT_CHOSEN',
       `any machine that reaches ${formatHostPort(gossipBind)} could join this cluster, and read and delete its data. Choose one:\n` +
         '  --key-file=FILE, for a new cluster. Run timbala key create FILE once, and copy the file to all members\n' +
-        `  --allow-anonymous=${words}, for a cluster that runs without a key. It stays as open as it is`,
+        `  --allow-anonymous=${words}, for a cluster that runs without a key. Its cluster ports stay open`,
     );
   }
   return {
@@ -207,8 +207,6 @@ function peerTlsFiles(
 }
 
 /** Other names do not count, because they may resolve to any address. */
-export const isLoopback = (host: string): boolean => /^(?:localhost|::1|(?:::ffff:)?127(?:\.\d+){3})$/i.test(host);
-
 export function formatHostPort({ host, port }: HostPort): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }

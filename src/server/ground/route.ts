@@ -34,6 +34,8 @@ export interface RouteDetails {
    * so that an operator can see why a member does not join.
    */
   readonly showsOwnState?: boolean;
+  /** True if it serves backups, although it needs another role than `backup`. */
+  readonly isSnapshot?: boolean;
   /** True if it works with --http-admin=off. */
   readonly ignoresAdminSwitch?: boolean;
   /** True if clients can ask for a trace of the request. */

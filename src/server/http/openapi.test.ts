@@ -73,6 +73,7 @@ after(() => running.node.close());
 const routes = await routesOfNode();
 /** Routes for browsers, and routes that may change without notice. */
 const leftOut = [
+  /^\/-\/data-directory$/,
   /^\/(?:|query|graph|docs.*|alertmanager-discovery|flags|config|service-discovery|tsdb-status|assets\/.*)$/,
   /^\/(?:log(?:in|out)|oidc-\w+|internal\/.*)$/,
 ];
@@ -122,7 +123,11 @@ test('the listed parameters of each route are those that it reads', async (t) =>
 });
 
 test('behind a proxy, the document has the external address', () => {
-  const facts = { version: '1', externalUrl: new URL('https://metrics.example/timbala/'), isLogInOn: () => true };
+  const facts = {
+    version: '1',
+    externalUrl: new URL('https://metrics.example/timbala/'),
+    logIn: { isNeededFor: () => true },
+  };
   const { servers, paths } = documentSchema.parse(openApiDocument(routes, facts));
   assert.deepEqual(servers, [{ url: 'https://metrics.example/timbala' }]);
   assert.deepEqual(paths['/api/v1/query']?.get?.security, [{ password: ['read'] }, { token: ['read'] }]);

@@ -1,4 +1,5 @@
 // The OpenAPI document of the HTTP API (/api/v1/openapi.yaml), made from the routes of the node.
+import type { LogInControl } from '../../api/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
 import type { NodeRoute } from '../ground/route.ts';
 import { parameterDescriptions } from './parameter-descriptions.ts';
@@ -9,7 +10,7 @@ export interface OpenApiFacts {
   /** URL of the node behind a proxy. Undefined: the root of the server. */
   readonly externalUrl: URL | undefined;
   /** Whether requests need a log-in. */
-  isLogInOn(): boolean;
+  readonly logIn: Pick<LogInControl, 'isNeededFor'>;
 }
 
 type Json = Readonly<Record<string, unknown>>;
@@ -27,11 +28,11 @@ export function openApiHandler(routes: readonly NodeRoute[], facts: OpenApiFacts
   };
 }
 
-export function openApiDocument(routes: readonly NodeRoute[], { version, externalUrl, isLogInOn }: OpenApiFacts): Json {
+export function openApiDocument(routes: readonly NodeRoute[], { version, externalUrl, logIn }: OpenApiFacts): Json {
   const paths: Record<string, Json> = {};
   for (const served of routes) {
     const path = served.path.replaceAll(/:(\w+)/g, '{$1}');
-    if (served.text) paths[path] = { ...paths[path], ...pathItem(served, isLogInOn()) };
+    if (served.text) paths[path] = { ...paths[path], ...pathItem(served, logIn) };
   }
   return {
     openapi: '3.1.0',
@@ -61,7 +62,7 @@ export function openApiDocument(routes: readonly NodeRoute[], { version, externa
   };
 }
 
-function pathItem(served: NodeRoute, isLogInOn: boolean): Json {
+function pathItem(served: NodeRoute, logIn: OpenApiFacts['logIn']): Json {
   const { path, methods, access, bodyType } = served;
   const inPath = [...path.matchAll(/:(\w+)/g)].map(([, name]) => ({
     name,
@@ -79,7 +80,7 @@ function pathItem(served: NodeRoute, isLogInOn: boolean): Json {
     operationId: `${method.toLowerCase()}${path.replaceAll(/\W+(\w?)/g, (_all, next: string) => next.toUpperCase())}`,
     summary: served.text,
     'x-access': access,
-    security: securityOf(access, isLogInOn),
+    security: securityOf(access, logIn),
     ...(bodyType !== undefined && { requestBody: { content: { [bodyType]: {} } } }),
     ...(inQuery.length > 0 &&
       (method === 'POST' && bodyType === undefined
@@ -101,10 +102,10 @@ function schemaOf(name: string): Json {
 }
 
 /** The role that a request needs. An empty entry means that it needs none. */
-function securityOf(access: NodeRoute['access'], isLogInOn: boolean): readonly Json[] {
+function securityOf(access: NodeRoute['access'], logIn: OpenApiFacts['logIn']): readonly Json[] {
   if (access === 'public') return [];
   const ways = [{ password: [access] }, { token: [access] }];
-  return isLogInOn ? ways : [{}, ...ways];
+  return logIn.isNeededFor(access) ? ways : [{}, ...ways];
 }
 
 function responsesOf({ answerType = 'application/json' }: NodeRoute): Json {

@@ -53,14 +53,14 @@ export function verdictOn(request: HttpRequest, route: NodeRoute, admission: Adm
 function refusalByOptions(
   request: HttpRequest,
   route: NodeRoute,
-  { isAnonymous }: Admission,
+  { nameless }: Admission,
   rules: VerdictRules,
 ): Refusal | undefined {
   const { origins, isAdminOn } = rules;
   const isDisabled = isAdministration(route.access) && !isAdminOn && !route.ignoresAdminSwitch;
   let reason = isDisabled ? adminDisabledText : undefined;
   if (changes(route.access)) reason ??= origins.refusal(request);
-  if (isAnonymous) reason ??= origins.anonymousRefusal(request);
+  if (nameless === 'anonymous') reason ??= origins.anonymousRefusal(request);
   return reason === undefined ? undefined : refusalBy(new ApiError('forbidden', withSettingNotes(reason, rules)));
 }
 

@@ -80,6 +80,7 @@ export function storageRoutes(services: StorageServices): NodeRoute[] {
     route('admin', `${tsdb}/clean_tombstones`, 'Removes deleted samples from the disk', clean, noAnswer),
     route('admin', `${tsdb}/snapshot`, 'Takes a snapshot of the data of this node', snapshot, {
       parameters: 'skip_head',
+      isSnapshot: true,
     }),
     route('admin', 'POST /internal/flush', '', maintenance(flush)),
     route('admin', 'POST /internal/compact', '', maintenance(compact)),

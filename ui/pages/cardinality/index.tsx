@@ -8,6 +8,7 @@ import { counted } from '../../base/numbers.ts';
 import { nameLabel, quoted, selectorOf, visible } from '../../base/series.ts';
 import { formatDuration, parseDuration } from '../../base/time.ts';
 import { isAdmin, isUnrestricted } from '../../base/user.ts';
+import { AdminNeeded } from '../../parts/admin-needed.tsx';
 import { Caveat } from '../../parts/caveat.tsx';
 import { firstClick } from '../../parts/clicks.ts';
 import { SearchField } from '../../parts/filters.tsx';
@@ -112,6 +113,7 @@ export default function CardinalityPage() {
           </li>
         ))}
       </ul>
+      {selector !== undefined && <AdminNeeded purpose="delete these series" />}
       <div class={isLoading ? 'progress' : 'progress progress-done'} aria-hidden="true" />
       {error && <FailureNotice failure={error} />}
       {value && <Annotations warnings={value.warnings} infos={value.infos} />}

@@ -3,6 +3,7 @@ import { useRef, useState } from 'preact/hooks';
 import { useLoaded } from '../../base/loaded.ts';
 import { ApiFailure, ask, changeByForm } from '../../base/node-api.ts';
 import { shortNumber } from '../../base/numbers.ts';
+import { AdminNeeded } from '../../parts/admin-needed.tsx';
 import { Caveat } from '../../parts/caveat.tsx';
 import { isUnclear } from '../../parts/change.tsx';
 import { FailureNotice } from '../../parts/notice.tsx';
@@ -100,6 +101,7 @@ export function ActiveQueries() {
               />
             </div>
           )}
+          {value.queries.length > 0 && <AdminNeeded purpose="cancel a query" />}
           {/* Below the rows, so that they do not move them. */}
           {failed && (
             <FailureNotice
