@@ -59,7 +59,18 @@ const foldersByPart = {
     'usage',
     'view',
   ],
-  prometheus: ['day', 'differential', 'e2e', 'forward', 'long-range', 'operator', 'promql', 'rules', 'scrape'],
+  prometheus: [
+    'day',
+    'differential',
+    'e2e',
+    'forward',
+    'history',
+    'long-range',
+    'operator',
+    'promql',
+    'rules',
+    'scrape',
+  ],
 };
 
 /** The fourth part has all other files and commands, so a new one can't be forgotten. */
