@@ -25,6 +25,7 @@ import { benchInputs } from './inputs.ts';
 import { benchLastHour } from './last-hour.ts';
 import { findPeers } from './peers.ts';
 import { benchPanels } from './panels.ts';
+import { benchProof } from './proof.ts';
 import { benchQueryLatency } from './query.ts';
 import { benchReplay } from './replay.ts';
 import { benchRestart } from './restart.ts';
@@ -58,6 +59,7 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|scrape|disco
        npm run bench -- small [--scenario='one series|write'] [options]
        npm run bench -- rules [--scenario='groups|pods|optimizations'] [options]
        npm run bench -- import [--scenario='one node|three|short|long|generations'] [options]
+       npm run bench -- proof [--scenario='one day|series|days'] [options]
        npm run bench -- day [--scenario=large] [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]
        npm run bench -- restart [--node-option=OPTION]… [options]
@@ -232,6 +234,10 @@ const ofClusters: Readonly<
     if (names.test('lost')) rows.push(...(await benchTakeover(options, versions)));
     return { servers: versionNames, rows };
   },
+  proof: async (options) => ({
+    servers: ['timbala'],
+    rows: await benchProof(options, findProgram(flags.prometheus ?? 'prometheus'), new RegExp(flags.scenario, 'i')),
+  }),
   async import(options) {
     const found = peers().filter(({ name }) => name === 'victoriametrics');
     const rows = await benchImport(

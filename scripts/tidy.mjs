@@ -74,7 +74,7 @@ export const importTable = {
     modules: ['base', 'model', 'wasm', 'wire', 'storage', 'promql', 'documents', 'limits', 'backup', 'client'],
     types: ['ports'],
   },
-  proof: { modules: ['base', 'ports', 'model', 'promql', 'client', 'import'], types: [] },
+  proof: { modules: ['base', 'ports', 'model', 'promql', 'client'], types: [] },
   export: { modules: ['base', 'model', 'wire'], types: ['ports'] },
   node: { modules: ['base', 'ports'], types: [] },
   server: { modules: except('client', 'import', 'proof', 'export', 'node', 'cli', 'server'), types: [] },

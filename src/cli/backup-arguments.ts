@@ -1,8 +1,9 @@
 // Options of `timbala backup`, `restore`, `sync` and `compare`.
 import { type KeepRule, usualKeepRule } from '../backup/index.ts';
-import { TimbalaError } from '../base/index.ts';
+import { errorText, TimbalaError } from '../base/index.ts';
 import type { ObjectPlace } from '../ports/index.ts';
-import type { ProofOrder } from '../proof/index.ts';
+import type { SideAddresses } from '../proof/index.ts';
+import { parseSelector } from '../promql/parse/index.ts';
 import { parseDurationMs } from '../server/index.ts';
 import type { Environment } from '../client/variables.ts';
 import {
@@ -72,8 +73,13 @@ export interface CompareAction extends ChosenTime {
   readonly namesAll: boolean;
 }
 
-export interface PrometheusCompareAction extends ProofOrder {
+export interface PrometheusCompareAction extends SideAddresses, ChosenTime {
   readonly action: 'compare-prometheus';
+  /** The text of `matchers`. */
+  readonly selector: string | undefined;
+  readonly isLive: boolean;
+  /** True: every differing metric is named, not only the first twenty. */
+  readonly namesAll: boolean;
 }
 
 export type BackupAction =
@@ -221,7 +227,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
     usage: 'timbala compare A B [--start=TIME] [--end=TIME] [--series], or timbala compare --prometheus=URL B',
     about:
       "Shows the days in which the samples of A and B differ. It ignores the nodes' own metrics and the state of rules.\n" +
-      'With --prometheus, it compares the metrics and rule results of that server with those of the running node B.\n' +
+      'With --prometheus, it proves that the running node B has every sample of that server. See docs/operating/comparing.md.\n' +
       'The exit status is 0 only if it finds no difference.\n' +
       ends,
     options: {
@@ -229,15 +235,18 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
       prometheus: [
         'URL',
         'a Prometheus, Thanos, Mimir or VictoriaMetrics in place of A, by default for its last 30 days.\n' +
-          '      It gets only the credentials in this URL',
+          '      It gets only the credentials in this URL. End it with ?tenant=NAME for a tenant of Mimir',
       ],
       tenant: ['NAME', 'with --prometheus: the tenant in B'],
+      match: ['SELECTOR', 'with --prometheus: compares only these series'],
+      live: ['', 'with --prometheus: checks that B receives the same series now, and has the same healthy rules'],
       series: ['', 'lists all that differs; by default only examples'],
       ...keyFileOption,
     },
     parse: (options, environment) => {
       if (options.has('prometheus')) return prometheusComparisonOf(options, environment);
-      if (options.has('tenant')) throw options.refuse('--tenant needs --prometheus');
+      const misplaced = ['tenant', 'match', 'live'].find((name) => options.has(name));
+      if (misplaced) throw options.refuse(`--${misplaced} needs --prometheus`);
       if (options.words.length > 2) throw options.refuse(`${options.words.length} arguments are too many`);
       return {
         action: 'compare',
@@ -346,7 +355,19 @@ function prometheusComparisonOf(options: CommandOptions, environment: Environmen
   if (typeof httpAddress !== 'string' || !/^https?:\/\/|^[^/]+:\d+(?:[/?]|$)/i.test(foreignAddress))
     throw options.refuse('with --prometheus, both sides must be HOST:PORT or the URL of a running server');
   const chosen = { tenant: tenantOf(options), ...timeOf(options), namesAll: options.has('series') };
-  return { action: 'compare-prometheus', foreignAddress, httpAddress, ...chosen };
+  const isLive = options.has('live');
+  if (isLive && (options.has('start') || options.has('end'))) throw options.refuse('--live takes no --start or --end');
+  return { action: 'compare-prometheus', foreignAddress, httpAddress, isLive, ...chosen, ...matchOf(options) };
+}
+
+function matchOf(options: CommandOptions): Pick<PrometheusCompareAction, 'selector' | 'matchers'> {
+  if (options.all('match').length > 1) throw options.refuse('--match is given twice');
+  const selector = options.one('match');
+  try {
+    return { selector, matchers: selector === undefined ? [] : parseSelector(selector) };
+  } catch (error) {
+    throw options.refuse(`--match: ${errorText(error)}`);
+  }
 }
 
 function endsOf(options: CommandOptions, environment: Environment): [NamedOrigin, NamedOrigin] {

@@ -1,11 +1,11 @@
 // Runs one of the commands of backups.
 import { unreachable } from '../base/index.ts';
+import { onTerminationSignal } from '../node/index.ts';
 import type { BackupAction } from './backup-arguments.ts';
 import { list, prune, release, save, verify } from './backup.ts';
 import { compare } from './compare.ts';
 import type { BackupPorts } from './backup-ports.ts';
-import { compareWithPrometheus } from '../proof/index.ts';
-import { Progress } from './progress.ts';
+import { compareWithPrometheus } from './compare-prometheus.ts';
 import { restoreNamedDocuments } from './restore-documents.ts';
 import { transfer } from './restore.ts';
 
@@ -28,8 +28,11 @@ export function runBackupCommand(command: BackupAction, ports: BackupPorts): Pro
       return restoreNamedDocuments(command, ports);
     case 'compare':
       return compare(command, ports);
-    case 'compare-prometheus':
-      return compareWithPrometheus(command, { ...ports, progress: new Progress(ports) });
+    case 'compare-prometheus': {
+      const interruption = new AbortController();
+      onTerminationSignal(() => interruption.abort());
+      return compareWithPrometheus(command, { ...ports, signal: interruption.signal });
+    }
     default:
       return unreachable(command);
   }

@@ -2,6 +2,7 @@ export { askApi, replicaLabelsOf } from './ask-api.ts';
 export {
   answerFailure,
   type AskedNode,
+  connectionFailure,
   errorIn,
   failureText,
   jsonErrorIn,

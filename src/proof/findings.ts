@@ -1,136 +1,64 @@
-// What a comparison has found, and its page. A metric or a rule counts once in each row, with the worst outcome of that row's times.
-import { count, tableRows } from '../base/index.ts';
-import type { ComparedTime } from './extent.ts';
+// What a proof has found so far. Whatever it could not compare is a finding too, so a proof without findings is complete.
+import { errorText } from '../base/index.ts';
+import type { Difference } from './metric-proof.ts';
+import { Unanswered } from './side.ts';
 
-/** Whether both sides show the same scrapes at a time, or each has made its own. */
-export type Period = 'same samples' | 'scraped apart';
-export type Subject = 'metric' | 'rule' | 'target' | 'day';
-
-/** From the worst to the best, in the words of the page. */
-const outcomes = [
-  'different',
-  'unanswered',
-  'with more data in Timbala',
-  'equal',
-  'within 5 %',
-  'empty on both sides',
-  'not judged',
-] as const;
-export type Likeness = (typeof outcomes)[number];
-
-export interface Discrepancy {
-  readonly subject: Subject;
-  readonly name: string;
-  /** Undefined: at any time. */
-  readonly timeMs?: number | undefined;
-  readonly outcome: 'different' | 'unanswered';
-  readonly what: string;
-  /** Shows it on both sides. */
-  readonly query?: string | undefined;
+export interface ProofFinding extends Difference {
+  /** Such as the name of a metric. */
+  readonly subject: string;
+  readonly isDifference: boolean;
 }
 
-/** How many problems the page lists by default. */
-const listedMax = 20;
-const subjects: readonly Subject[] = ['day', 'target', 'metric', 'rule'];
-const dates = new Intl.DateTimeFormat('en', { month: 'short', day: 'numeric', timeZone: 'UTC' });
-export const dateText = (timeMs: number): string => dates.format(timeMs);
-const momentText = (timeMs: number): string => `${dateText(timeMs)}, ${new Date(timeMs).toISOString().slice(11, 16)}`;
+/** Further requests would only add to the trouble of a server that has failed so often in a row. */
+const failuresMax = 3;
 
 export class Findings {
-  /** The first of each subject and name, unless a difference follows a failure. */
-  readonly #problems = new Map<string, Discrepancy>();
-  readonly #rows = new Map<Period, { readonly timesMs: number[]; readonly of: Map<Subject, Map<string, Likeness>> }>();
-  /** The rules that some time could not judge, by the reason. */
-  readonly #excuses = new Map<string, Set<string>>();
-  readonly notes = new Set<string>();
-  /** Why the comparison has ended early. */
-  interruption: string | undefined;
+  /** The metrics of which the foreign side has samples. */
+  readonly metrics = new Set<string>();
+  /** The oldest difference of each subject. */
+  readonly differences = new Map<string, ProofFinding>();
+  /** The subjects that were not compared in some time. */
+  readonly failures = new Set<string>();
+  /** Why the proof has not reached its end. */
+  earlyEnd: string | undefined;
+  readonly #signal: AbortSignal;
+  readonly #report: (finding: ProofFinding) => void;
+  #failuresCount = 0;
 
-  noteTime(period: Period, timeMs: number): void {
-    this.#rows.getOrInsert(period, { timesMs: [], of: new Map() }).timesMs.push(timeMs);
+  /** `report` is called at once with the first difference, and the first failure, of each subject. */
+  constructor(signal: AbortSignal, report: (finding: ProofFinding) => void) {
+    this.#signal = signal;
+    this.#report = report;
   }
 
-  noteOutcome(period: Period, subject: Subject, name: string, outcome: Likeness): void {
-    const known = this.#rows.get(period)?.of.getOrInsert(subject, new Map());
-    if (outcomes.indexOf(outcome) <= outcomes.indexOf(known?.get(name) ?? outcome)) known?.set(name, outcome);
+  get isEqual(): boolean {
+    return this.differences.size + this.failures.size === 0 && this.earlyEnd === undefined && this.metrics.size > 0;
   }
 
-  noteExcuse(rule: string, reason: string): void {
-    this.#excuses.getOrInsert(reason, new Set()).add(rule);
+  add(subject: string, difference: Difference): void {
+    const finding = { ...difference, subject, isDifference: true };
+    if (!this.differences.has(subject)) this.#report(finding);
+    this.differences.set(subject, finding);
   }
 
-  noteProblem(problem: Discrepancy): void {
-    const key = `${problem.subject} ${problem.name}`;
-    if (this.#problems.get(key)?.outcome !== 'different') this.#problems.set(key, problem);
+  /** Undefined if a side has not answered. The caller must stop if that has set `earlyEnd`. */
+  async attempt<Result>(
+    subject: string,
+    timeMs: number | undefined,
+    ask: () => Promise<Result>,
+  ): Promise<Result | undefined> {
+    try {
+      const result = await ask();
+      this.#failuresCount = 0;
+      return result;
+    } catch (error) {
+      if (!(error instanceof Unanswered)) throw error;
+      if (this.#signal.aborted) return void (this.earlyEnd = 'it was interrupted');
+      if (!this.failures.has(subject)) this.#report({ subject, timeMs, what: errorText(error), isDifference: false });
+      this.failures.add(subject);
+      this.#failuresCount = error.isRefusal ? 0 : this.#failuresCount + 1;
+      if (this.#failuresCount >= failuresMax) this.earlyEnd = 'three requests in a row have failed';
+      return undefined;
+    }
   }
-
-  problemsOf(outcome: Discrepancy['outcome']): Discrepancy[] {
-    const found = [...this.#problems.values()].filter((each) => each.outcome === outcome);
-    return found.sort((a, b) => subjects.indexOf(a.subject) - subjects.indexOf(b.subject));
-  }
-
-  get metricsCount(): number {
-    return new Set(this.#rows.values().flatMap(({ of }) => of.get('metric')?.keys() ?? [])).size;
-  }
-
-  /** The verdict, as the first line of the page. */
-  #headline(sides: string): string {
-    const differing = Map.groupBy(this.problemsOf('different'), ({ subject }) => subject);
-    const parts = [...differing].map(([subject, { length }]) =>
-      subject === 'metric'
-        ? `${length.toLocaleString('en')} of ${count(this.metricsCount, subject)}`
-        : count(length, subject),
-    );
-    if (parts.length > 0) return `${sides} differ in ${new Intl.ListFormat('en').format(parts)}.`;
-    const isWhole = !this.interruption && this.problemsOf('unanswered').length === 0 && this.metricsCount > 0;
-    return isWhole ? `${sides} agree in ${count(this.metricsCount, 'metric')}.` : `${sides} were not fully compared.`;
-  }
-
-  page(foreignName: string, { startMs, endMs, days }: ComparedTime, listsAll: boolean): string {
-    const rows = [...this.#rows].map(([period, { timesMs, of }]) => [
-      [...new Set([Math.min(...timesMs), Math.max(...timesMs)].map(dateText))].join('–'),
-      period,
-      ...(['metric', 'rule'] as const).map((subject) => tallyText([...(of.get(subject)?.values() ?? [])])),
-    ]);
-    const problems = [...this.problemsOf('different'), ...this.problemsOf('unanswered')];
-    const listed = listsAll ? problems : problems.slice(0, listedMax);
-    const timesCount = this.#rows.values().reduce((sum, { timesMs }) => sum + timesMs.length, 0);
-    const judged = this.#rows.get('same samples')?.of.get('rule');
-    const excuses = [...this.#excuses].flatMap(([reason, rules]) => {
-      const { length } = [...rules].filter((rule) => (judged?.get(rule) ?? 'not judged') === 'not judged');
-      return length > 0 ? `Not compared: ${count(length, 'rule')} ${reason}.` : [];
-    });
-    const paragraphs = [
-      [this.#headline(`${foreignName} and Timbala`)],
-      rows.length > 0 ? tableRows([['', '', 'metrics', 'rules'], ...rows]) : [],
-      [
-        ...listed.flatMap(({ name, timeMs, what, query }) => [
-          `${name}${timeMs === undefined ? '' : `, ${momentText(timeMs)}`}: ${what}`,
-          ...(query === undefined ? [] : [`  ${query}`]),
-        ]),
-        ...(problems.length > listed.length
-          ? [`And ${problems.length - listed.length} more, which --series lists.`]
-          : []),
-      ],
-      [
-        `Range: ${momentText(startMs)} to ${momentText(endMs)} UTC.`,
-        this.interruption === undefined
-          ? `Compared: the scrapes of ${count(days.length, 'day')}, and all metrics in the hour before ${count(timesCount, 'time')}.`
-          : `Ended early: ${this.interruption}`,
-        ...excuses,
-        ...this.notes,
-      ],
-    ].filter(({ length }) => length > 0);
-    // Control characters in labels and errors would be commands to a terminal.
-    return paragraphs.map((lines) => lines.map((line) => `${line.replaceAll(/\p{Cc}/gu, ' ')}\n`).join('')).join('\n');
-  }
-}
-
-function tallyText(all: readonly Likeness[]): string {
-  const counts = Map.groupBy(all, (outcome) => outcome);
-  const parts = outcomes.flatMap((outcome) => {
-    const { length = 0 } = counts.get(outcome) ?? {};
-    return length > 0 ? `${length.toLocaleString('en')} ${outcome}` : [];
-  });
-  return parts.join(', ') || 'none';
 }

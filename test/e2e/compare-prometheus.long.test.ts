@@ -1,5 +1,5 @@
 // `timbala compare --prometheus` against a real Prometheus and a real VictoriaMetrics. Each test gives a new node their history with one
-// change. Requests to Prometheus pass a stand-in, which notes them, and can change the rules or fail.
+// change. Requests to Prometheus pass a stand-in, which notes them, and can change or refuse them. test/history/ has Thanos.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
@@ -8,12 +8,15 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, beforeEach, suite, test, type TestContext } from 'node:test';
-import { dayMs, hourMs, minuteMs } from '../../src/base/index.ts';
-import { NodeDisk } from '../../src/node/index.ts';
+import { dayMs, hourMs, minuteMs, timeText } from '../../src/base/index.ts';
+import { compareWithPrometheus } from '../../src/cli/compare-prometheus.ts';
+import { staleMarkerHigh, staleMarkerLow } from '../../src/model/index.ts';
+import { NodeDisk, SystemClock } from '../../src/node/index.ts';
 import { timbala, write } from '../backups/support.ts';
 import { floatChunk, putBlock, type TestSample } from '../fixtures/import/sources.ts';
-import { newKeyFile, startTestNode } from '../fixtures/server/node.ts';
+import { newKeyFile, startTestNode, until } from '../fixtures/server/node.ts';
 import { Scratch } from '../rules/support.ts';
+import { PrometheusApi } from '../support/prometheus-api.ts';
 import { ServerProcess } from '../support/processes.ts';
 import { findPrometheus, findProgram, startPrometheus, victoriaMetricsLaunch } from '../support/servers.ts';
 
@@ -25,9 +28,7 @@ interface Series {
 const [prometheus, victoria] = [findPrometheus(2), findProgram('victoria-metrics')];
 const scratch = new Scratch();
 const endMs = Math.floor(Date.now() / dayMs) * dayMs - dayMs;
-const startMs = endMs - 7 * dayMs;
-const dayName = (timeMs: number): string =>
-  new Date(timeMs).toLocaleDateString('en', { month: 'short', day: 'numeric', timeZone: 'UTC' });
+const startMs = endMs - 3 * dayMs;
 
 const seriesOf = (name: string, instance: string, valueAt: (i: number) => number): Series => ({
   labels: { __name__: name, instance, job: 'shop' },
@@ -39,15 +40,13 @@ const seriesOf = (name: string, instance: string, valueAt: (i: number) => number
 const instances = ['web-1', 'web-2', 'web-3'];
 /** Sorted by labels, as a block needs them. */
 const history = [
-  ...instances.map((instance, n) => seriesOf('latency', instance, (i) => (n === 0 ? NaN : i % 7))),
-  ...instances.map((instance, n) => seriesOf('orders_total', instance, (i) => i * (n + 1))),
+  ...instances.map((instance, n) => seriesOf('latency', instance, (i) => (n === 0 && i % 2 === 0 ? NaN : i % 7))),
+  ...instances.map((instance, n) => seriesOf('orders_total', instance, (i) => 1e8 + i * (n + 1))),
   ...instances.map((instance) => seriesOf('up', instance, () => 1)),
 ];
 const rules = [
   { record: 'job:orders:rate10m', expr: 'sum by (job) (rate(orders_total[10m]))' },
   { alert: 'Down', expr: 'up == 0' },
-  { alert: 'NoBackup', expr: 'absent(up{job="backup"})' },
-  { alert: 'Busiest', expr: 'topk(1, up)' },
 ];
 
 const writeAll = (url: string, all: readonly Series[]): Promise<void> =>
@@ -64,6 +63,40 @@ const labelled = (all: readonly Series[], more: object): Series[] =>
 const mapped = (all: readonly Series[], change: (sample: TestSample, series: Series) => TestSample[]): Series[] =>
   all.map((each) => ({ ...each, samples: each.samples.flatMap((sample) => change(sample, each)) }));
 
+const without = (all: readonly Series[], name: string, instance: string): Series[] =>
+  all.filter(({ labels }) => labels['__name__'] !== name || labels['instance'] !== instance);
+const equal = /^Equal: every series of 3 metrics, /m;
+
+/** Runs the command in this process, where it need not wait for new samples. Returns what it has printed, and its error. */
+async function compareHere(
+  foreignAddress: string,
+  httpAddress: string,
+  isLive: boolean,
+  signal = new AbortController().signal,
+): Promise<string> {
+  const system = new SystemClock();
+  const clock = Object.assign(new SystemClock(), {
+    setTimer: (_: number, wake: () => void) => system.setTimer(0, wake),
+  });
+  const command = {
+    foreignAddress,
+    httpAddress,
+    isLive,
+    startMs,
+    endMs,
+    matchers: [],
+    selector: undefined,
+    namesAll: false,
+  };
+  let page = '';
+  const print = (line: string): void => void (page += line);
+  const ports = { clock, signal, isTerminal: false, print, tell: print };
+  await compareWithPrometheus({ action: 'compare-prometheus', ...command }, ports).catch((error: Error) =>
+    print(error.message),
+  );
+  return page;
+}
+
 async function nodeWith(t: TestContext, all: readonly Series[], given = {}): Promise<string> {
   const { node, url } = await startTestNode(undefined, given);
   t.after(() => node.close());
@@ -76,15 +109,15 @@ suite('against Prometheus', { skip: !prometheus && 'SKIPPED, NOT PROVED: no prom
   let server: ServerProcess;
   let address = '';
   let seen: IncomingHttpHeaders[] = [];
-  /** Returns undefined for a failure. */
-  let changeResponse = (_request: string, body: string): string | undefined => body;
+  /** Returns the body, or the status of a failure. */
+  let changeResponse = (_request: string, body: string): string | number => body;
   const standIn = createServer((request, response) => {
     seen.push(request.headers);
     void text(request).then(async (form) => {
       const posted = form && { method: 'POST', body: new URLSearchParams(form) };
       const answer = await fetch(server.url + request.url, { ...posted });
-      const body = changeResponse(`${request.url} ${form}`, await answer.text());
-      return response.writeHead(body === undefined ? 503 : answer.status).end(body);
+      const body = changeResponse(decodeURIComponent(`${request.url} ${form}`), await answer.text());
+      return typeof body === 'number' ? response.writeHead(body).end() : response.writeHead(answer.status).end(body);
     });
   });
   const compare = (url: string, status: number, ...flags: string[]) =>
@@ -101,7 +134,7 @@ suite('against Prometheus', { skip: !prometheus && 'SKIPPED, NOT PROVED: no prom
       meta: { version: 1, compaction: { level: 1 } },
     });
     const config = {
-      global: { external_labels: { cluster: 'eu', replica: 'a' } },
+      global: { evaluation_interval: '1s', external_labels: { cluster: 'eu', replica: 'a' } },
       rule_files: [scratch.write('rules.yml', { groups: [{ name: 'shop', rules }] })],
     };
     server = await startPrometheus({ binary: prometheus?.path ?? '', directory, config: JSON.stringify(config) });
@@ -113,21 +146,23 @@ suite('against Prometheus', { skip: !prometheus && 'SKIPPED, NOT PROVED: no prom
   });
   after(() => Promise.all([server.kill(), standIn.close()]));
 
-  test("the same history agrees beside another site, and Prometheus sees none of Timbala's credentials", async (t) => {
+  test("the same history is equal beside another site, and Prometheus sees none of Timbala's credentials", async (t) => {
     const keyFile = newKeyFile();
     const url = await nodeWith(t, [...labelled(history, { cluster: 'eu' }), ...labelled(history, { cluster: 'us' })], {
       'key-file': keyFile,
       'allow-anonymous': 'write',
     });
-    const page = await compare(url, 0, `--key-file=${keyFile}`);
-    assert.match(page, /and Timbala agree in 3 metrics\./);
-    assert.match(page, /same samples +3 equal +2 equal, 1 empty on both sides, 1 not judged\n/);
-    assert.match(page, /Not compared: 1 rule with topk/);
+    assert.match(
+      await compare(url, 0, `--key-file=${keyFile}`),
+      /^Equal: every series of 3 metrics, .*\nNot asked: time before/m,
+    );
     const token = (
       await timbala(['token', 'create', 'reader', '--role=read', `--key-file=${keyFile}`, `--http-addr=${url}`])
     ).trim();
-    await timbala(['compare', `--prometheus=${address}`, url], 0, { TIMBALA_TOKEN: token, TIMBALA_KEY_FILE: keyFile });
+    const environment = { TIMBALA_TOKEN: token, TIMBALA_KEY_FILE: keyFile };
+    await timbala(['compare', `--prometheus=${address}?tenant=shop`, url], 0, environment);
     assert.deepEqual(new Set(seen.map(({ authorization }) => authorization)), new Set([undefined]));
+    assert.equal(seen.at(-1)?.['x-scope-orgid'], 'shop');
   });
 
   test("a tenant's own token is enough", async (t) => {
@@ -139,156 +174,218 @@ suite('against Prometheus', { skip: !prometheus && 'SKIPPED, NOT PROVED: no prom
     ).trim();
     const asTenant = { TIMBALA_TOKEN: token };
     await timbala(['import', join(scratch.directory, 'prometheus', 'data'), `--http-addr=${url}`], 0, asTenant);
-    assert.match(await timbala(['compare', `--prometheus=${address}`, url], 0, asTenant), /same samples +3 equal/);
+    assert.match(await timbala(['compare', `--prometheus=${address}`, url], 0, asTenant), equal);
   });
 
-  test('a lost day is named', async (t) => {
-    const lostMs = startMs + 3 * dayMs;
-    const url = await nodeWith(
-      t,
-      mapped(history, (sample) => (sample[0] > lostMs && sample[0] < lostMs + dayMs ? [] : [sample])),
+  test('one lost sample is named, at either end of an hour or of the range', async (t) => {
+    const lostMs = {
+      latency: startMs + 1234,
+      orders_total: startMs + 30 * hourMs + 1234,
+      up: endMs - 2 * minuteMs + 1234,
+    };
+    const lostOf = new Map(Object.entries(lostMs));
+    const kept = mapped(history, (sample, { labels }) =>
+      sample[0] === lostOf.get(labels['__name__'] ?? '') ? [] : [sample],
     );
-    assert.match(
-      await compare(url, 1),
-      new RegExp(`^${dayName(lostMs)}: 2,160 scrapes in Prometheus, 0 in Timbala\n  sum\\(`, 'm'),
-    );
+    const url = await nodeWith(t, kept);
+    const page = await compare(url, 1, `--start=${lostMs.latency}`, `--end=${lostMs.up}`);
+    for (const [name, timeMs] of lostOf)
+      assert.match(page, RegExp(`^${name}, ${timeText(timeMs)}: Timbala lacks this sample`, 'm'));
+    assert.match(page, /^Different: 3 of 3 metrics/m);
+    const inner = await compare(url, 1, `--start=${lostMs.latency + 1}`, `--end=${lostMs.up - 1}`);
+    assert.match(inner, /^Different: 1 of 3 metrics/m);
+    assert.doesNotMatch(inner, /Only the newest/);
+    assert.match(await compare(url, 0, '--match=up', `--end=${lostMs.up - 1}`), /^Equal: .* 1 metric in up,/m);
   });
 
-  test('a lost target is named, and another site does not stand in for it', async (t) => {
-    const kept = history.filter(({ labels }) => labels['instance'] !== 'web-2');
-    const page = await compare(
-      await nodeWith(t, [...labelled(kept, { cluster: 'eu' }), ...labelled(history, { cluster: 'us' })]),
-      1,
-      '--series',
-    );
-    assert.match(page, /^\{instance="web-2", job="shop"\}, .*: this target was up for the whole hour/m);
-    assert.match(page, /^orders_total, .*: 3 series in Prometheus, 2 in Timbala/m);
+  test('a lost series is named, and another site does not hide that', async (t) => {
+    const kept = labelled(without(history, 'up', 'web-2'), { cluster: 'eu' });
+    const page = await compare(await nodeWith(t, [...kept, ...labelled(history, { cluster: 'us' })]), 1);
+    assert.match(page, /^up, .*: Timbala lacks the series .*instance="web-2"/m);
   });
 
-  test('a changed value is named, also beside a NaN and without a rule', async (t) => {
-    const isChanged = ([timeMs]: TestSample, { labels }: Series): boolean =>
-      labels['__name__'] === 'latency' && labels['instance'] === 'web-2' && timeMs === endMs - 10 * minuteMs + 1234;
-    const page = await compare(
-      await nodeWith(
-        t,
-        mapped(history, (sample, series) => [isChanged(sample, series) ? [sample[0], 0.5] : sample]),
+  test('a changed value is named, beside NaN and in the eighth digit', async (t) => {
+    const changed = mapped(history, ([timeMs, value], { labels }) => {
+      const isChanged = labels['instance'] === 'web-1' && timeMs === startMs + 2 * minuteMs + 1234;
+      return [[timeMs, isChanged && labels['__name__'] !== 'up' ? value + 1 : value]];
+    });
+    const page = await compare(await nodeWith(t, changed), 1);
+    assert.match(page, /^latency, .* is 1, but 2 in Timbala\norders_total, .* is 100000001, but 100000002 in Timbala/m);
+  });
+
+  test("a pair's servers may each supply a part, and have further series", async (t) => {
+    const halves = ['a', 'b'].flatMap((name, half) =>
+      labelled(
+        mapped(history, (sample) => (Math.floor(sample[0] / (14 * minuteMs)) % 2 === half ? [sample] : [])),
+        { __replica__: name },
       ),
-      1,
     );
-    assert.match(page, /differ in 1 of 3 metrics\.[^]*^latency, .*: the values add up to/m);
+    assert.match(await compare(await nodeWith(t, [...halves, seriesOf('latency', 'only-here', () => 1)]), 0), equal);
   });
 
-  test('series that an external label has doubled are named', async (t) => {
-    const page = await compare(
-      await nodeWith(t, [
-        ...labelled(history, { __replica__: 'old-a' }),
-        ...labelled(history, { cluster: 'eu', __replica__: 'a' }),
-      ]),
-      1,
-    );
-    assert.match(page, /^orders_total, .*: 3 series in Prometheus, 6 in Timbala/m);
+  test('series that a label or an unknown replica label has doubled are named, even for one day', async (t) => {
+    const oneDay = mapped(history, (sample) => (sample[0] < startMs + dayMs ? [sample] : []));
+    const url = await nodeWith(t, [...history, ...labelled(oneDay, { site: 'north' })]);
+    assert.match(await compare(url, 1), /^up, .*site="north".* sums count it twice[^]*^Different: 3 of 3/m);
+    await compare(url, 0, '--match={site=""}');
+    const pair = ['a', 'b'].flatMap((replica) => labelled(history, { replica }));
+    assert.match(await compare(await nodeWith(t, pair), 1), /^up, .*replica="a".*replica="b".* sums count it twice/m);
+    assert.match(await compare(await nodeWith(t, pair, { 'replica-labels': 'replica' }), 0), equal);
   });
 
-  test('a single doubled day is named, although no sample hour lies in it', async (t) => {
-    const dayStartMs = startMs + 3 * dayMs;
-    const again = mapped(history, (sample) =>
-      sample[0] > dayStartMs && sample[0] < dayStartMs + dayMs ? [sample] : [],
-    );
-    const page = await compare(await nodeWith(t, [...history, ...labelled(again, { cluster: 'eu' })]), 1);
-    assert.match(
-      page,
-      new RegExp(`differ in 1 day\\.[^]*^${dayName(dayStartMs)}: 3 series of up in Prometheus, 6 in Timbala`, 'm'),
-    );
+  test('two servers in one series are a difference, and a shorter interval is none', async (t) => {
+    const twice = (laterMs: number) =>
+      mapped(history, ([timeMs, value]) => [
+        [timeMs, value],
+        [timeMs + laterMs, value],
+      ]);
+    assert.match(await compare(await nodeWith(t, twice(20_000)), 1), /^up, .*: two servers have written/m);
+    assert.match(await compare(await nodeWith(t, twice(minuteMs)), 0), equal);
   });
 
-  test("a rule's other result is named", async (t) => {
-    const doubled = mapped(history, ([timeMs, value], { labels }) => [
-      [timeMs, labels['__name__'] === 'up' ? value : 2 * value],
-    ]);
-    assert.match(
-      await compare(await nodeWith(t, doubled), 1),
-      /^job:orders:rate10m \(rule 1 of shop\), .*: \{job="shop"\} is 0.05 in Prometheus, 0.1 in Timbala/m,
-    );
-  });
-
-  test('a rule that Timbala refuses is named', async (t) => {
-    changeResponse = (request, body) =>
-      request.includes('/rules') ? body.replace('up == 0', 'unknown_function(up)') : body;
-    assert.match(
-      await compare(await nodeWith(t, history), 1),
-      /differ in 1 rule\.[^]*^Down \(rule 2 of shop\): Timbala refuses .*unknown_function/m,
-    );
-  });
-
-  test('own scrapes are never called equal, and twice the samples in one series are a difference', async (t) => {
-    const apart = mapped(history, ([timeMs, value]) => [[timeMs + 20_000, value + 1]]).map((each, i) =>
-      i < 6 ? each : { ...each, samples: each.samples.map(([timeMs]): TestSample => [timeMs, 1]) },
-    );
-    const url = await nodeWith(t, apart);
-    const page = await compare(url, 0);
-    assert.match(page, /scraped apart +3 within 5 % +4 not judged\n/);
-    assert.doesNotMatch(page, /equal/);
-    await writeAll(url, history);
-    assert.match(await compare(url, 1), /^up, .*: 90 samples in Prometheus, 180 in Timbala/m);
-  });
-
-  test("the further series of a pair's other server are no difference", async (t) => {
-    const other = mapped([...history, seriesOf('latency', 'only-b', () => 1)], ([timeMs, value]) => [
-      [timeMs + 20_000, value],
-    ]);
-    const url = await nodeWith(t, [
-      ...labelled(history, { __replica__: 'a' }),
-      ...labelled(other, { __replica__: 'b' }),
-    ]);
-    assert.match(await compare(url, 0), /same samples +1 with more data in Timbala, 2 equal/);
-  });
-
-  test('days that Timbala does not retain are left out', async (t) => {
+  test('samples that are newer than the import get their advice', async (t) => {
     const url = await nodeWith(
       t,
-      mapped(history, (sample) => (sample[0] > Date.now() - 4 * dayMs + hourMs / 2 ? [sample] : [])),
-      { retention: '4d' },
+      mapped(history, (sample) => (sample[0] < endMs - 3 * hourMs ? [sample] : [])),
     );
-    assert.match(await compare(url, 0), /Not compared: earlier days, which Timbala does not retain/);
+    assert.match(
+      await compare(url, 1, `--end=${endMs}`),
+      /^The newest hour: Different: 3 of 3[^]*^Only the newest hours differ/m,
+    );
   });
 
-  test('an unanswered query is listed, and three in a row end the run with its page', async (t) => {
+  test('only the default range keeps within the retention', async (t) => {
+    const kept = mapped(history, (sample) => (sample[0] > Date.now() - 3 * dayMs + hourMs / 2 ? [sample] : []));
+    const url = await nodeWith(t, kept, { retention: '3d' });
+    assert.match(await compare(url, 0), equal);
+    assert.match(await compare(url, 1, `--start=${startMs}`), /begins before Timbala's --retention of 3 days/);
+  });
+
+  test('a query that is too large is divided, and still finds a difference', async (t) => {
+    const pointsMax = 20;
+    changeResponse = (request, body) =>
+      request.includes('query=') && body.split('],[').length > pointsMax ? 422 : body;
+    const url = await nodeWith(t, without(history, 'up', 'web-3'));
+    const range = [`--start=${endMs - dayMs}`, `--end=${endMs}`];
+    assert.match(await compare(url, 1, ...range), /^up, .*lacks the series .*web-3[^]*^Different: 1 of 3/m);
+    await writeAll(url, history);
+    assert.match(await compare(url, 0, ...range, '--match={__name__!="latency"}'), /^Equal/m);
+  });
+
+  test('a refusal, a warning and a partial result are no proof, and three failures in a row end the run', async (t) => {
     const url = await nodeWith(t, history);
-    changeResponse = (request, body) => (request.includes('latency') ? undefined : body);
-    assert.match(
-      await compare(url, 1),
-      /were not fully compared\.[^]*1 unanswered, 2 equal[^]*^latency, .*: 503[^]*COMPARE_INCOMPLETE/m,
-    );
+    for (const fault of [422, '{"warnings":["a store is away"],', '{"isPartial":true,']) {
+      changeResponse = (request, body) => {
+        if (!request.includes('latency')) return body;
+        return typeof fault === 'number' ? fault : body.replace('{', fault);
+      };
+      const page = await compareHere(address, url, false);
+      assert.match(
+        page,
+        /^latency, .*: not compared: [^]*^Not fully compared: no difference in 2 metrics[^]*COMPARE_INCOMPLETE/m,
+      );
+    }
     let failedCount = 0;
-    changeResponse = (request, body) => (failedCount > 0 || request.includes('latency') ? void failedCount++ : body);
-    assert.match(await compare(url, 1), /were not fully compared\.[^]*Ended early: three requests in a row/);
+    changeResponse = (request, body) => {
+      if (failedCount > 0 || request.includes('latency')) failedCount++;
+      return failedCount > 0 ? 502 : body;
+    };
+    assert.match(await compareHere(address, url, false), /ended early, because three requests in a row have failed/);
     assert.equal(failedCount, 3);
   });
 
-  test('a range without samples, a backup and a forgotten flag each get their advice', async (t) => {
+  test('an interruption prints the finished range', async (t) => {
+    const interruption = new AbortController();
+    changeResponse = (request, body) => {
+      if (request.includes(`start=${startMs / 1000}`)) interruption.abort();
+      return body;
+    };
+    const page = await compareHere(address, await nodeWith(t, history), false, interruption.signal);
+    assert.match(
+      page,
+      RegExp(`it was interrupted.\nTo go on, pass --end=${timeText(startMs + dayMs)}[^]*COMPARE_INCOMPLETE`),
+    );
+  });
+
+  test('a range without samples, a backup and wrong flags each get their advice', async (t) => {
     const url = await nodeWith(t, history);
     assert.match(
       await compare(url, 1, '--start=2020-01-01', '--end=2020-01-03'),
-      /no sample of up .* nothing was compared/,
+      /^Not compared: the server has no samples/,
     );
     assert.match(await compare('/mnt/backups', 2), /both sides must be HOST:PORT/);
+    assert.match(await compare(url, 2, '--match=rate(up[5m])'), /--match: /);
     assert.match(await timbala(['compare', server.url, url], 1), /run timbala compare --prometheus=URL NODE/);
+  });
+
+  test('--live names a series without new samples and a missing rule, but not a pending alert', async (t) => {
+    const nowMs = Date.now();
+    const recent = (labels: Series['labels'], fromMs: number, toMs: number): Series => ({
+      labels,
+      samples: Array.from({ length: (toMs - fromMs) / 10_000 }, (_, i) => [nowMs + fromMs + 10_000 * i, 1]),
+    });
+    const [up, alert] = [
+      { __name__: 'up', job: 'shop' },
+      { __name__: 'ALERTS', alertname: 'Full' },
+    ];
+    // The samples reach into the future, so that a slow machine still finds them in the last two minutes.
+    const going = (labels: Series['labels']) => recent(labels, -3 * minuteMs, 5 * minuteMs);
+    const ended = (instance: string) => recent({ ...up, instance }, -5 * minuteMs, -3 * minuteMs);
+    const [first, second] = ['web-1', 'web-2'].map((instance) => going({ ...up, instance })) as [Series, Series];
+    await writeAll(server.url, [ended('gone'), first, second, going({ ...alert, alertstate: 'firing' })]);
+    const ruleFiles = [
+      scratch.write('one-rule.yml', { groups: [{ name: 'moved', interval: '1s', rules: rules.slice(0, 1) }] }),
+    ];
+    const url = await nodeWith(t, [first, ended('web-2'), going({ ...alert, alertstate: 'pending' })], {
+      'config-file': scratch.write('timbala.yml', { rule_files: ruleFiles }),
+    });
+    for (const side of [server.url, url]) {
+      const listed = async () => JSON.stringify(await new PrometheusApi(side).get('rules', {}));
+      await until(async () => /^(?!.*"unknown").*"health":"ok"/.test(await listed()), 'the rules are healthy');
+    }
+    const page = await compareHere(address, url, true);
+    assert.match(
+      page,
+      /^up: Timbala gets no samples of .*web-2[^ ]* job="shop"\}\nThe alerting rule Down: Timbala has not loaded it\n/m,
+    );
+    assert.match(page, /^Different: 1 rule and 1 of \d metrics/m);
+    await writeAll(url, [second]);
+    changeResponse = (request, body) =>
+      request.includes('/rules') ? body.replace(/("name":"Down".*?"health":)"ok"/, '$1"err"') : body;
+    assert.match(
+      await compareHere(address, url, true),
+      /^Equal: new samples in every series of \d metrics, and 1 healthy rule/m,
+    );
   });
 });
 
 test(
-  'against VictoriaMetrics',
+  'against VictoriaMetrics, with stale markers, and without up',
   { skip: !victoria && 'SKIPPED, NOT PROVED: victoria-metrics is not on the PATH' },
   async (t) => {
     const server = await ServerProcess.start(
       await victoriaMetricsLaunch({ binary: victoria ?? '', directory: join(scratch.directory, 'victoria') }),
     );
     t.after(() => server.kill());
-    await writeAll(server.url, history);
-    await fetch(`${server.url}/internal/force_flush`);
-    const compare = async (all: readonly Series[], status: number) =>
-      timbala(['compare', `--prometheus=${server.url}/prometheus`, await nodeWith(t, all)], status);
-    assert.match(await compare(history, 0), /agree in 3 metrics\.[^]*same samples[^]*Not compared: rules/);
-    assert.match(await compare(history.toSpliced(4, 1), 1), /^orders_total, .*: 3 series in 127\S+, 2 in Timbala/m);
+    const pushed = [...history.slice(0, 6), seriesOf('ratio', 'web-1', (i) => Math.sin(i) / 3)];
+    const stale = new Float64Array(Uint32Array.of(staleMarkerLow, staleMarkerHigh).buffer);
+    const marker = {
+      labels: Object.entries(history[0]?.labels ?? {}).flat(),
+      timestampsMs: [endMs - 500],
+      values: stale,
+    };
+    await writeAll(server.url, pushed);
+    await write(server.url, marker);
+    await fetch(`${server.url}/internal/force_flush`, { method: 'POST' });
+    const compare = async (all: readonly Series[], status: number) => {
+      const url = await nodeWith(t, all);
+      await write(url, marker);
+      return timbala(['compare', `--prometheus=${server.url}/prometheus`, url], status);
+    };
+    assert.match(await compare(pushed, 0), equal);
+    assert.match(
+      await compare(without(pushed, 'orders_total', 'web-2'), 1),
+      /^orders_total, .*lacks the series .*web-2/m,
+    );
   },
 );

@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { SimDisk } from '../../sim/disk.ts';
-import { dayMs, hourMs, minuteMs, secondMs } from '../../src/base/index.ts';
+import { dayMs, hourMs, secondMs } from '../../src/base/index.ts';
 import { NodeDisk, openObjectStore } from '../../src/node/index.ts';
 import type { Disk } from '../../src/ports/index.ts';
 import { floatChunk, putBlock, type TestSample, upload } from '../fixtures/import/sources.ts';
@@ -190,16 +190,9 @@ suite('from a pair with Thanos to Timbala, and back', { skip }, () => {
   });
 
   test('the comparison finds no difference', async () => {
-    // The command leaves out the last ten minutes, so its clock is set ahead. The imported results count for 75 seconds.
-    await untilResult(timbala, 'time() - timestamp(job:backups:count1d{__replica__="old-a"}) > 100');
-    const shift = scratch.write(
-      'later.mjs',
-      `const { now } = Date; Date.now = () => now() + ${10 * minuteMs - 10 * secondMs};`,
-    );
-    const page = await terminal.paste(`NODE_OPTIONS=--import=${shift} ${next()}`);
-    assert.match(page, /^Prometheus( [\d.]+)? and Timbala agree in \d+ metrics\./m);
-    assert.match(page, /same samples +\d+ equal +\d+ equal/);
-    assert.match(page, /scraped apart +.*within 5 % +4 not judged/);
+    const page = await terminal.paste(next());
+    assert.match(page, /^Equal: every series of 5 metrics/m);
+    assert.match(page, /^Equal: new samples in every series of \d+ metrics, and 4 healthy rules/m);
   });
 
   test('Timbala pages in the place of the pair', async () => {
