@@ -52,6 +52,7 @@ function otlpBody(timeMs: number): Uint8Array {
 
 const writes = [
   written('a write of 100 samples', () => writePath, writeHeaders, remoteWriteBody),
+  written('a write of 100 samples, new connection', () => writePath, writeHeaders, remoteWriteBody, true),
   written('OTLP, 100 points', otlp.pathOf, otlp.headers, otlpBody),
 ];
 

@@ -76,7 +76,7 @@ export const importTable = {
   },
   proof: { modules: ['base', 'ports', 'model', 'promql', 'client'], types: [] },
   export: { modules: ['base', 'model', 'wire'], types: ['ports'] },
-  node: { modules: ['base', 'ports'], types: [] },
+  node: { modules: ['base', 'ports'], types: [], files: ['src/wire/grpc.ts'] },
   server: { modules: except('client', 'import', 'proof', 'export', 'node', 'cli', 'server'), types: [] },
   cli: {
     modules: [

@@ -99,12 +99,13 @@ export const list = (name: string, path: string, parameters: Parameters = {}): R
   summaryOf: (answer) => `${(dataOf(answer) as unknown[]).length} entries`,
 });
 
-/** `bodyOf` gets a new time for each request. */
+/** `bodyOf` gets a new time for each request. `reset`: each request has a connection of its own. */
 export const written = (
   name: string,
   pathOf: (peerName: string) => string,
   headers: Parameters,
   bodyOf: (timeMs: number) => Uint8Array,
+  reset = false,
 ): Read => ({
   name,
   ask: (asked) =>
@@ -113,6 +114,7 @@ export const written = (
       path: pathOf(asked.peer.name),
       headers,
       body: bodyOf(asked.endMs + asked.requestsCount),
+      reset,
     }),
 });
 

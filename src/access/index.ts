@@ -8,7 +8,7 @@ export { dataDirectoryPath, LocalCredentials, localSecretBytes, localSecretName 
 export { countsCertificates, servesOwnMachine } from './nameless.ts';
 export type { PasswordHandlers } from './passwords.ts';
 export type { Identity } from './permissions.ts';
-export { quietMinutes, RecentClients } from './recent-clients.ts';
+export { quietMinutes, quietMs, RecentClients } from './recent-clients.ts';
 export { keyNeededForTokens, type Refusal, refusalBy, type RefusedCredential } from './refusals.ts';
 export { grants, type Role, roleNames } from './roles.ts';
 export { noSession, sessionCookiesOf } from './session-cookies.ts';

@@ -58,6 +58,7 @@ rate_limit:
       'ECDHE-RSA-CHACHA20-POLY1305',
     ],
     curves: ['X25519', 'P-256'],
+    offersHttp2: true,
   });
   const known = getCiphers();
   for (const name of config.tls.ciphers) assert.ok(known.includes(name.toLowerCase()), name);

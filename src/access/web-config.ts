@@ -109,7 +109,7 @@ const tlsSection = z.strictObject({
 
 const headerValue = z.string().regex(/^[\t\x20-\x7e]*$/, 'has characters that are invalid in an HTTP header');
 const httpSection = z.strictObject({
-  /** Accepted without effect: this server speaks only HTTP/1.1, which every client supports. */
+  /** As in Prometheus, it applies only with TLS. Only gRPC uses HTTP/2. */
   http2: flag.optional(),
   headers: z
     .strictObject({
@@ -168,7 +168,7 @@ export function parseWebConfig(yaml: string, path: string, readNamed: (path: str
   const headers = Object.entries(sections.http_server_config?.headers ?? {});
   const { interval = 0, burst = 0 } = sections.rate_limit ?? {};
   const config: WebConfig = {
-    tls: tlsOf(sections.tls_server_config, file, readNamed),
+    tls: tlsOf(sections.tls_server_config, sections.http_server_config?.http2 ?? true, file, readNamed),
     headers: Object.fromEntries(headers.flatMap(([name, value]) => (value ? [[name.toLowerCase(), value]] : []))),
     users: new Map(Object.entries(sections.basic_auth_users ?? {})),
     roles: new Map(Object.entries(sections.timbala?.roles ?? {})),
@@ -292,6 +292,7 @@ function checkLogIn(config: WebConfig, file: ConfigFile): void {
 
 function tlsOf(
   section: FileConfig['tls_server_config'],
+  offersHttp2: boolean,
   file: ConfigFile,
   readNamed: (path: string) => string,
 ): HttpTls | undefined {
@@ -330,5 +331,6 @@ function tlsOf(
     maxVersion: section.max_version ?? 'TLSv1.3',
     ciphers: section.cipher_suites ?? [],
     curves: section.curve_preferences ?? [],
+    offersHttp2,
   };
 }

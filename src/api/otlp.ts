@@ -1,4 +1,4 @@
-// POST /api/v1/otlp/v1/metrics: OTLP over HTTP. A worker translates the request to remote write, whose bodies are then
+// OTLP over HTTP and gRPC. A worker translates the request to remote write, whose bodies are then
 // stored like all writes. Rejected data points are reported as `partial_success`, and the others are stored.
 import { codeOf, errorMessage, reportIfBug } from '../base/index.ts';
 import { concernsSamples, samplesIn } from '../model/index.ts';
@@ -7,6 +7,8 @@ import type { WriteRejection } from '../storage/index.ts';
 import {
   encodeOtlpError,
   encodeOtlpResponse,
+  grpcCodes,
+  grpcFailure,
   otlpContentType,
   type OtlpEncoding,
   otlpEncodingOf,
@@ -17,6 +19,7 @@ import { retryHeaders, statusByCode, type WriteBody } from './write.ts';
 
 export interface OtlpBody extends WriteBody {
   readonly encoding: OtlpEncoding;
+  /** With gRPC, each message says itself whether it is. */
   readonly isCompressed: boolean;
 }
 
@@ -30,6 +33,27 @@ export function otlpRefusal(request: HttpRequest, { status, headers }: HttpAnswe
   };
 }
 
+/** Exporters retry `unavailable`. They drop their data after `resourceExhausted`, because the node sends no `RetryInfo` with it. */
+const grpcCodeByStatus: Readonly<Partial<Record<number, number>>> = {
+  400: grpcCodes.invalidArgument,
+  401: grpcCodes.unauthenticated,
+  403: grpcCodes.permissionDenied,
+  413: grpcCodes.resourceExhausted,
+  415: grpcCodes.invalidArgument,
+  429: grpcCodes.unavailable,
+  503: grpcCodes.unavailable,
+};
+
+/** Gives the answer to a gRPC call the status of gRPC. Until then it has that of HTTP, which the metrics and the checks of a node know. */
+export function withGrpcStatus(request: HttpRequest, answer: HttpAnswer): HttpAnswer {
+  if (otlpEncodingOf(request.header('content-type')) !== 'grpc') return answer;
+  const { status, body } = answer;
+  const headers = { ...answer.headers, 'grpc-accept-encoding': 'gzip' };
+  if (status === 200) return { ...answer, headers, trailers: { 'grpc-status': String(grpcCodes.ok) } };
+  const failure = grpcFailure(grpcCodeByStatus[status] ?? grpcCodes.internal, typeof body === 'string' ? body : '');
+  return { status: 200, headers: { ...headers, ...failure } };
+}
+
 export function otlpHandler({ queue, translator, limits, observer }: TranslatingDependencies<OtlpBody>): HttpHandler {
   const refuse = (request: HttpRequest, code: string, status: number, message: string): HttpAnswer => {
     observer.refused(request, code, status, message);
@@ -38,7 +62,11 @@ export function otlpHandler({ queue, translator, limits, observer }: Translating
 
   return async (request) => {
     const encoding = otlpEncodingOf(request.header('content-type'));
-    const compression = request.header('content-encoding')?.trim().toLowerCase() ?? '';
+    const compression =
+      request
+        .header(encoding === 'grpc' ? 'grpc-encoding' : 'content-encoding')
+        ?.trim()
+        .toLowerCase() ?? '';
     const unsupported = unsupportedText(request.header('content-type'), encoding, compression);
     if (!encoding || unsupported) return refuse(request, 'WRITE_TYPE_UNSUPPORTED', 415, unsupported);
     let buffer: SharedArrayBuffer | undefined;
@@ -47,7 +75,8 @@ export function otlpHandler({ queue, translator, limits, observer }: Translating
         buffer = queue.takeBuffer(lengthBytes);
         return new Uint8Array(buffer, 0, lengthBytes);
       });
-      const sent = { buffer: body.buffer, lengthBytes: body.length, encoding, isCompressed: compression === 'gzip' };
+      const isCompressed = compression === 'gzip';
+      const sent = { buffer: body.buffer, lengthBytes: body.length, tenant: request.tenant, encoding, isCompressed };
       const translating = request.span?.begin('translate');
       const partialSuccess = await translator.translate(sent, async ({ bodies, pointsCount, refusals }) => {
         translating?.end();

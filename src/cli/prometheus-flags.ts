@@ -21,7 +21,7 @@ export const prometheusFlags: readonly (readonly [names: readonly string[], advi
     ['web.enable-remote-write-receiver', 'web.remote-write-receiver.accepted-protobuf-messages'],
     'not needed: /api/v1/write always accepts remote write 1.0 and 2.0',
   ],
-  [['web.enable-otlp-receiver'], 'not needed: /api/v1/otlp/v1/metrics is always enabled'],
+  [['web.enable-otlp-receiver'], 'not needed: OTLP is always enabled'],
   [['web.read-timeout'], 'not configurable: a request must arrive within 5 minutes'],
   [['web.max-connections'], 'not configurable: to limit requests, set rate_limit in the file of --web-config-file'],
   [

@@ -5,7 +5,10 @@
 export const protocol = { own: 29, floor: 28 } as const;
 
 /** The first version that has each novelty. Code that depends on the version names one of these, and never a number. */
-export const since = {} as const;
+export const since = {
+  /** Members derive the `instance` of an OTLP resource that has no id. */
+  derivedInstances: 29,
+} as const;
 
 /** The header in which a command tells its version. */
 export const protocolHeader = 'x-timbala-protocol';

@@ -4,6 +4,7 @@
 // A rollup covers the time from `fromMs` to `lastMs`, and the series has no other sample in this time. Code that unites or
 // hides samples keeps this true by dropping rollups. The time that no rollup covers is a *hole*, whose samples are read.
 import { minuteMs } from '../base/index.ts';
+import { deltasIn } from './otlp-labels.ts';
 import type { SampleBuffer } from './samples.ts';
 
 /**
@@ -12,6 +13,18 @@ import type { SampleBuffer } from './samples.ts';
  */
 export type RollupField = 'first' | 'counter' | 'min' | 'max' | 'sum';
 export const rollupFields: readonly RollupField[] = ['first', 'counter', 'min', 'max', 'sum'];
+
+/**
+ * By its index, the field that a series needs if a query asks for `field`. The functions of counters add deltas up. `counter` would look
+ * valid for deltas that never fall, and give their difference.
+ */
+export function rollupFieldsOf(
+  series: Parameters<typeof deltasIn>[0],
+  field: RollupField,
+): (index: number) => RollupField {
+  const isDelta = field === 'counter' ? deltasIn(series) : undefined;
+  return (index) => (isDelta?.(index) ? 'sum' : field);
+}
 
 /** Inclusive on both sides. */
 export interface ClosedInterval {

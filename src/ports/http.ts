@@ -84,6 +84,8 @@ export interface HttpAnswer {
    * buffers of its chunks, and may free them.
    */
   readonly body?: string | Uint8Array | AsyncIterable<Uint8Array>;
+  /** For gRPC. HTTP/2 sends them after the body, and HTTP/1.1 among the headers. */
+  readonly trailers?: Readonly<Record<string, string>>;
 }
 
 /** If a handler throws, the server answers 500. */
@@ -112,6 +114,8 @@ export interface HttpTls {
   /** In OpenSSL's notation, the preferred one first. Empty: Node's default. */
   readonly ciphers: readonly string[];
   readonly curves: readonly string[];
+  /** Whether a client that does not offer HTTP/1.1 may choose HTTP/2. */
+  readonly offersHttp2: boolean;
 }
 
 export interface HttpOptions {
@@ -120,8 +124,10 @@ export interface HttpOptions {
    * lower case.
    */
   readonly headers?: () => Readonly<Record<string, string>>;
-  /** What a 404 adds for a URL that no route has. */
-  readonly adviceForPath?: (url: string) => string | undefined;
+  /** What a 404 adds for a path that no route has. */
+  readonly adviceForPath?: (request: HttpRequest) => string | undefined;
+  /** The path of the only route that HTTP/2 reaches. Left out: the server speaks only HTTP/1.1. */
+  readonly grpcPath?: string;
   /** Undefined: no TLS. */
   readonly tls?: HttpTls | undefined;
 }

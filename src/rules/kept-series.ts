@@ -1,7 +1,7 @@
 // A recording rule has nearly the same series at every slot. So it keeps those of its last result by their text, with all that follows from
 // their labels: the labels that it records, their hash, and their bytes in a write. No value is kept, and equal texts mean equal labels. So
 // nothing has to tell it of new series, deletes or flushes. RuleRoom decides which rules may keep their series.
-import { Labels, metricNameLabel } from '../model/index.ts';
+import { Labels, metricNameLabel, temporalityLabel } from '../model/index.ts';
 import type { RecordingRule } from './definitions.ts';
 
 /** Labels as a rule records them, which may come again as the same object. */
@@ -12,10 +12,10 @@ export class KeptLabels extends Labels {
   fields: string | undefined = undefined;
 }
 
-/** What a rule records for a series of its result. */
+/** What a rule records for a series of its result. That is never a delta, even if it is the rate of some. */
 export function recordedLabels(rule: RecordingRule, found: Labels): Labels {
   if (found instanceof KeptLabels) return found;
-  let labels = found.with(metricNameLabel, rule.name);
+  let labels = found.with(metricNameLabel, rule.name).with(temporalityLabel, '');
   for (const [name, value] of rule.labels) labels = labels.with(name, value);
   return labels;
 }

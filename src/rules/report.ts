@@ -67,7 +67,7 @@ function ruleReport(rule: Rule, { group, evaluator, failures }: GroupRunner, ter
   const active = evaluator.activeAlertsOf(rule);
   const isRefused = active.length > 0 && terms.hasRefused?.(group.tenant, rule.name);
   const lastError = failures?.reason || outcome?.error || (isRefused ? refusedText : '');
-  const warning = terms.warnings?.get(rule);
+  const warning = outcome?.warning ?? terms.warnings?.get(rule);
   const common = {
     name: rule.name,
     query: rule.expression,
@@ -128,5 +128,21 @@ export function lastingFailures(runners: readonly GroupRunner[], nowMs: number):
   const [first, ...others] = failing;
   const subject =
     others.length === 0 ? 'A rule keeps failing. It is' : `${failing.length} rules keep failing. The first is`;
+  return first === undefined ? [] : [`${subject} ${first}.`];
+}
+
+/** A sentence about the rules that this node has lately evaluated without some series of deltas, if there are any. */
+export function rulesWithoutDeltas(runners: readonly GroupRunner[], nowMs: number): string[] {
+  const [first, ...others] = runners.flatMap(({ group, evaluator }) =>
+    group.rules.flatMap((rule) => {
+      const { warning, slotMs = 0 } = evaluator.outcomeOf(rule) ?? {};
+      const isRecent = nowMs - slotMs <= Math.max(lastingMsMin, 2 * group.intervalMs);
+      return warning && isRecent
+        ? `${JSON.stringify(rule.name)} in the group ${JSON.stringify(group.group)}: ${warning}`
+        : [];
+    }),
+  );
+  const subject =
+    others.length === 0 ? 'A rule ignores deltas. It is' : `${others.length + 1} rules ignore deltas. The first is`;
   return first === undefined ? [] : [`${subject} ${first}.`];
 }

@@ -56,7 +56,14 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
     ],
     all: v1('status/settings status/tsdb admin/retention/preview'),
   },
-  write: { one: [...v1('write push otlp/v1/metrics import/prometheus import/prometheus/metrics/*'), '/write'] },
+  write: {
+    one: [
+      ...v1('write push otlp/v1/metrics import/prometheus import/prometheus/metrics/*'),
+      '/write',
+      '/v1/metrics',
+      '/opentelemetry.proto.collector.metrics.v1.MetricsService/Export',
+    ],
+  },
   backup: { node: v1('backup') },
   rules: {
     own: v1('documents'),
@@ -132,7 +139,7 @@ test('changing routes refuse foreign pages and host names, and unknown parameter
     [/HOST_REFUSED/, { host: 'evil.example:9080', origin: 'http://evil.example:9080' }],
   ];
   try {
-    assert.equal(changing.length, 36);
+    assert.equal(changing.length, 38);
     for (const { path, methods, access } of changing) {
       for (const method of methods) {
         for (const [expected, headers] of strangers) {

@@ -1,13 +1,17 @@
-// Answers to OTLP requests over HTTP. Answers and errors are OTLP messages in the encoding of the request
-// (opentelemetry-proto/docs/specification.md, "OTLP/HTTP Response").
+// Answers to OTLP requests. Answers and errors are OTLP messages in the encoding of the request
+// (opentelemetry-proto/docs/specification.md, "OTLP/HTTP Response"). The error of a gRPC call is only a text.
 import { ByteWriter } from '../base/index.ts';
 import { writeBytes, writeInteger } from './field-writer.ts';
+import { grpcBodyOf, grpcType } from './grpc.ts';
 
-export type OtlpEncoding = 'protobuf' | 'json';
+export const otlpGrpcPath = '/opentelemetry.proto.collector.metrics.v1.MetricsService/Export';
+
+export type OtlpEncoding = 'protobuf' | 'json' | 'grpc';
 
 const mediaTypes: Readonly<Record<OtlpEncoding, string>> = {
   protobuf: 'application/x-protobuf',
   json: 'application/json',
+  grpc: grpcType,
 };
 
 /** Undefined if OTLP does not use this content type. */
@@ -15,6 +19,7 @@ export function otlpEncodingOf(contentType: string | undefined): OtlpEncoding | 
   const [type = ''] = (contentType ?? '').split(';');
   const wanted = type.trim().toLowerCase();
   if (wanted === mediaTypes.protobuf) return 'protobuf';
+  if (wanted === grpcType || wanted === `${grpcType}+proto`) return 'grpc';
   return wanted === mediaTypes.json ? 'json' : undefined;
 }
 
@@ -53,12 +58,13 @@ export function encodeOtlpResponse(
     writeBytes(message, errorField, partialSuccess.errorMessage);
     writeBytes(response, partialSuccessField, message.view());
   }
-  return response.copy();
+  return encoding === 'grpc' ? grpcBodyOf(response.view()) : response.copy();
 }
 
 /** Encodes a google.rpc.Status. OTLP does not use its code. */
 export function encodeOtlpError(encoding: OtlpEncoding, message: string): string | Uint8Array {
   if (encoding === 'json') return JSON.stringify({ message });
+  if (encoding === 'grpc') return message;
   const status = new ByteWriter();
   writeBytes(status, statusMessageField, message);
   return status.copy();

@@ -143,7 +143,10 @@ test('the section otlp has the same effect', { skip: !prometheus && skipReason }
     const extraArguments = ['--web.enable-otlp-receiver'];
     const servers: ServerProcess[] = await Promise.all([
       startPrometheus({ directory: `${directory}/theirs-${index}`, binary: prometheus.path, config, extraArguments }),
-      startTimbala({ directory: `${directory}/ours-${index}`, config }),
+      startTimbala({
+        directory: `${directory}/ours-${index}`,
+        config: JSON.stringify({ otlp, timbala: { derive_otlp_instance: false } }),
+      }),
     ]);
     const storedBy = async ({ url }: { url: string }): Promise<SeriesEntry[]> => {
       await post(url, 'otlp/v1/metrics', 'application/json', body);
@@ -197,37 +200,51 @@ test('Prometheus and a node store the same series', { skip: !prometheus && skipR
   assert.deepEqual(await exemplarsOf(ours.url, 'json'), exemplars);
 });
 
-test('both store the same deltas and start times', { skip: !prometheus && skipReason }, async (t) => {
-  assert(prometheus);
-  const directory = temporaryDirectory('otlp-deltas');
-  t.after(() => removeDirectory(directory));
-  const features = 'otlp-native-delta-ingestion,st-storage,use-start-timestamps,promql-experimental-functions';
-  const servers = await Promise.all([
-    startPrometheus({
-      directory: `${directory}/prometheus`,
-      binary: prometheus.path,
-      extraArguments: ['--web.enable-otlp-receiver', `--enable-feature=${features}`],
-    }),
-    startTimbala({ directory: `${directory}/timbala`, extraArguments: ['--otlp-native-delta-ingestion=on'] }),
-  ]);
-  t.after(() => Promise.all(servers.map((server) => server.kill())));
-  const nowMs = Date.now();
-  const request = otlpJson({ 'service.name': 'deltas' }, randomMetrics(new SeededRandom(seed + 2), nowMs, 1));
-  const [expected, stored] = await Promise.all(
-    servers.map(async ({ url }) => {
-      await post(url, 'otlp/v1/metrics', 'application/json', request);
-      const starts: string[] = [];
-      const series = await seriesOf(url, 'deltas', nowMs);
-      for (const name of new Set(series.map(({ metric }) => metric['__name__']))) {
-        const response = await fetch(`${url}/api/v1/query?time=${nowMs / 1000}&query=max(start_timestamp(${name}))`, {
-          headers: { 'x-prometheus-use-start-timestamps': 'true' },
-        });
-        const { data } = (await response.json()) as { data: { result: { value: [number, string] }[] } };
-        starts.push(...data.result.map(({ value }) => `${name} ${value[1]}`));
-      }
-      return { series, starts };
-    }),
-  );
-  assert.ok(expected && expected.starts.length > metricsCount && expected.starts.every((text) => !text.endsWith(' 0')));
-  assert.deepEqual(stored, expected);
-});
+test(
+  'both store the same deltas, and the same start times of cumulative values',
+  { skip: !prometheus && skipReason },
+  async (t) => {
+    assert(prometheus);
+    const directory = temporaryDirectory('otlp-deltas');
+    t.after(() => removeDirectory(directory));
+    const features = 'otlp-native-delta-ingestion,st-storage,use-start-timestamps,promql-experimental-functions';
+    const servers = await Promise.all([
+      startPrometheus({
+        directory: `${directory}/prometheus`,
+        binary: prometheus.path,
+        extraArguments: ['--web.enable-otlp-receiver', `--enable-feature=${features}`],
+      }),
+      startTimbala({ directory: `${directory}/timbala` }),
+    ]);
+    t.after(() => Promise.all(servers.map((server) => server.kill())));
+    const nowMs = Date.now();
+    const requests = [
+      otlpJson({ 'service.name': 'deltas' }, randomMetrics(new SeededRandom(seed + 2), nowMs, 1)),
+      otlpJson({ 'service.name': 'totals' }, randomMetrics(new SeededRandom(seed + 3), nowMs, 2)),
+    ];
+    const [expected, stored] = await Promise.all(
+      servers.map(async ({ url }) => {
+        for (const request of requests) await post(url, 'otlp/v1/metrics', 'application/json', request);
+        const starts: string[] = [];
+        const series = (await seriesOf(url, 'deltas', nowMs))
+          .map((entry) => ({ ...entry, metric: { ...entry.metric, __temporality__: '' } }))
+          .sort((a, b) => (metricKey(a.metric) < metricKey(b.metric) ? -1 : 1));
+        for (const name of new Set((await seriesOf(url, 'totals', nowMs)).map(({ metric }) => metric['__name__']))) {
+          const response = await fetch(
+            `${url}/api/v1/query?time=${nowMs / 1000}&query=max(start_timestamp(${name}{job="totals"}))`,
+            {
+              headers: { 'x-prometheus-use-start-timestamps': 'true' },
+            },
+          );
+          const { data } = (await response.json()) as { data: { result: { value: [number, string] }[] } };
+          starts.push(...data.result.map(({ value }) => `${name} ${value[1]}`));
+        }
+        return { series, starts };
+      }),
+    );
+    assert.ok(
+      expected && expected.starts.length > metricsCount && expected.starts.every((text) => !text.endsWith(' 0')),
+    );
+    assert.deepEqual(stored, expected);
+  },
+);

@@ -55,7 +55,7 @@ for (const [encoding, Exporter] of [
   ['protobuf', ProtobufExporter],
 ]) {
   test(`metrics of the SDK arrive in ${encoding}`, async () => {
-    await send(new Exporter({ url: `${running.url}/api/v1/otlp/v1/metrics` }), encoding);
+    await send(new Exporter({ url: `${running.url}/v1/metrics` }), encoding);
     assert.deepEqual(await valuesOf(encoding), [
       'cpu_utilization_ratio{} 0.25',
       'http_requests_total{"http_route":"/a"} 3',

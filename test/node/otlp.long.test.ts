@@ -1,15 +1,20 @@
-// OTLP over HTTP to a whole node in this thread. Tests with real senders are in test/e2e/otlp-sdk.test.mjs.
+// OTLP over HTTP and gRPC to a whole node in this thread. Tests with real senders are in test/otlp/ and test/e2e/otlp-sdk.test.mjs.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { minuteMs } from '../../src/base/index.ts';
+import type { ProblemsPage } from '../../src/api/problem-pages.ts';
+import { mib, minuteMs } from '../../src/base/index.ts';
 import { FieldReader } from '../../src/wire/field-reader.ts';
 import { protobufOfJson } from '../../src/wire/otlp/index.ts';
+import { grpcBodyOf } from '../../src/wire/grpc.ts';
+import { otlpGrpcPath } from '../../src/wire/index.ts';
+import { grpcCall, grpcSession } from '../fixtures/node/grpc.ts';
 import { atMs, attributesOf, type Json, otlpJson } from '../fixtures/wire/otlp-requests.ts';
-import { startTestNode, type TestNode } from '../fixtures/server/node.ts';
+import { newKeyFile, startTestNode, type TestNode, until } from '../fixtures/server/node.ts';
+import { newToken } from '../fixtures/server/tokens.ts';
 import { freeAddress } from '../support/ports.ts';
 
-const path = '/api/v1/otlp/v1/metrics';
+const path = '/v1/metrics';
 const json = { 'content-type': 'application/json; charset=utf-8' };
 const protobuf = { 'content-type': 'application/x-protobuf' };
 const shop = { 'service.name': 'shop' };
@@ -34,6 +39,17 @@ async function namesOf(selector: string): Promise<string[]> {
   const response = await fetch(`${running.url}/api/v1/query?query=${encodeURIComponent(selector)}`);
   const { data } = (await response.json()) as { data: { result: { metric: Record<string, string> }[] } };
   return data.result.map(({ metric }) => metric['__name__'] ?? '').sort();
+}
+
+async function problemsOf({ url }: TestNode): Promise<string> {
+  const { data } = (await (await fetch(`${url}/api/v1/status/problems`)).json()) as { data: ProblemsPage };
+  return data.problems.map(({ what, remedy }) => `${what} ${remedy}`).join('\n');
+}
+
+/** The page is cached for a moment. */
+async function untilProblem(node: TestNode, text: RegExp): Promise<string> {
+  await until(async () => text.test(await problemsOf(node)), String(text));
+  return problemsOf(node);
 }
 
 /** The strings and numbers in a protobuf message, by their field numbers. */
@@ -94,19 +110,23 @@ test('rejected data points are reported, counted and logged, and the rest is sto
   const body = otlpJson(shop, [
     gauge('good', nowMs),
     gauge('early', nowMs + 3_600_000),
-    { name: 'delta', sum: { aggregationTemporality: 1, dataPoints } },
+    { name: 'vague', sum: { dataPoints } },
   ]);
   const answer = await post(json, body);
   assert.equal(answer.status, 200);
   const { partialSuccess } = (await answer.json()) as { partialSuccess: Record<string, string> };
   assert.equal(partialSuccess['rejectedDataPoints'], '2');
-  assert.match(partialSuccess['errorMessage'] ?? '', /metric "delta".*deltatocumulative.*; OUT_OF_BOUNDS_FUTURE: /);
+  assert.match(partialSuccess['errorMessage'] ?? '', /metric "vague".*cumulative or deltas.*; OUT_OF_BOUNDS_FUTURE: /);
   const inProtobuf = fieldsOf(await (await post(protobuf, Uint8Array.from(protobufOfJson(body)))).bytes());
   assert.deepEqual(inProtobuf, { '1.1': 2, '1.2': partialSuccess['errorMessage'] });
-  assert.deepEqual(await namesOf('{__name__=~"good|early|delta"}'), ['good']);
+  assert.deepEqual(await namesOf('{__name__=~"good|early|vague"}'), ['good']);
   const metrics = await (await fetch(`${running.url}/metrics`)).text();
   assert.match(metrics, /timbala_rejected_samples_total\{reason="OTLP_TEMPORALITY"\} 2/);
   assert.ok(running.log.lines.some(({ fields }) => fields['reason'] === 'OTLP_TEMPORALITY'));
+  await untilProblem(
+    running,
+    /refused data of .*127.0.0.1 \(OTLP_TEMPORALITY: metric "vague".*\(OUT_OF_BOUNDS_FUTURE: /,
+  );
 });
 
 test('unreadable requests are refused in their own encoding, with a remedy', async () => {
@@ -195,8 +215,8 @@ test('start times of all kinds are stored, so that increase finds what a counter
   }
 });
 
-test('with its option a node stores deltas as they come, and the documented queries add them up', async (t) => {
-  const node = await startTestNode(undefined, { 'otlp-native-delta-ingestion': 'on' });
+test('deltas of sums and of both kinds of histograms add up, also with the header for start timestamps', async (t) => {
+  const node = await startTestNode();
   t.after(() => node.node.close());
   await node.node.ready;
   const endMs = Date.now();
@@ -206,17 +226,31 @@ test('with its option a node stores deltas as they come, and the documented quer
     assert.equal(await answer.text(), '{}');
   }
   const expected = {
-    'sum_over_time(runs_total[5m])': 20,
-    'histogram_quantile(0.9, sum by (le) (sum_over_time(classic_bucket[5m])))': 1.8,
-    'histogram_count(sum(sum_over_time(native[5m])))': 20,
+    'increase(runs_total{__temporality__="delta"}[5m])': 20,
+    'histogram_quantile(0.9, sum by (le) (rate(classic_bucket[5m])))': 1.8,
+    'histogram_count(sum(increase(native[5m])))': 20,
+    'increase(runs_total[5m]) / on (job) level': 20 / 6,
   };
-  for (const [query, value] of Object.entries(expected)) assert.deepEqual(await valuesOf(node, query, endMs), [value]);
-  assert.deepEqual(await valuesOf(node, 'increase(runs_total[5m])', endMs, true), [20]);
-  assert.match(await (await fetch(`${node.url}/api/v1/metadata?metric=runs_total`)).text(), /"type":"unknown"/);
+  for (const [query, value] of Object.entries(expected))
+    for (const usesStarts of [false, true])
+      assert.deepEqual(await valuesOf(node, query, endMs, usesStarts), [value], query);
+  assert.match(await (await fetch(`${node.url}/api/v1/metadata?metric=runs_total`)).text(), /"type":"counter"/);
+
+  const rules = [
+    { record: 'copied', expr: 'sum without (instance) (runs_total)' },
+    { record: 'runs:increase', expr: 'increase(runs_total[10m])' },
+    { record: 'runs:again', expr: 'sum(runs:increase)' },
+  ];
+  const body = JSON.stringify({ name: 'deltas', interval: '1s', query_offset: '0s', rules });
+  const stored = await fetch(`${node.url}/prometheus/config/v1/rules/shop`, { method: 'POST', body });
+  assert.ok(stored.ok, await stored.text());
+  await until(async () => (await valuesOf(node, 'runs:again', Date.now()))[0] === 20, 'the rules have run');
+  assert.deepEqual(await valuesOf(node, 'copied', Date.now()), []);
+  await untilProblem(node, /A rule ignores deltas. It is "copied" .* metric "runs_total"/);
 });
 
 test('deltas of one millisecond are added up, and a request that is sent twice counts once', async (t) => {
-  const node = await startTestNode(undefined, { 'otlp-native-delta-ingestion': 'on' });
+  const node = await startTestNode();
   t.after(() => node.node.close());
   await node.node.ready;
   const endMs = Date.now();
@@ -275,4 +309,85 @@ test('the smallest node stores a large request with start times', async (t) => {
   const answer = await post(json, otlpJson(shop, [{ name: 'large', gauge: { dataPoints } }]), node);
   assert.equal(await answer.text(), '{}');
   assert.deepEqual(await valuesOf(node, 'sum(count_over_time(large[2h]))', Date.now()), [dataPoints.length]);
+});
+
+test('replicas without an id get their own series, and Status names a job whose resources are equal', async () => {
+  const endMs = Date.now();
+  const replicas = [
+    { host: 'web-1', perMinute: 600, startMs: endMs - 100 * minuteMs, lagMs: 0 },
+    { host: 'web-2', perMinute: 120, startMs: endMs - 50 * minuteMs, lagMs: 7000 },
+  ];
+  const send = async (resourceOf: (host: string) => Record<string, string>): Promise<void> => {
+    for (let ago = 6; ago >= 0; ago--)
+      for (const { host, perMinute, startMs, lagMs } of replicas) {
+        const metrics = counted(2, startMs, endMs - ago * minuteMs - lagMs, perMinute * (50 - ago));
+        await post(json, otlpJson(resourceOf(host), metrics.slice(0, 1)));
+      }
+  };
+  await send((host) => ({ 'service.name': 'cart', 'host.name': host }));
+  const joined = 'round(rate(runs_total{job="cart"}[5m]) * on (job, instance) group_left (host_name) target_info)';
+  assert.deepEqual(await valuesOf(running, `sort(${joined})`, endMs), [2, 10]);
+  await send(() => ({ 'service.name': 'twins' }));
+  await untilProblem(
+    running,
+    /wrote the same series, so their rates are wrong: "twins". Give each .* service.instance.id/,
+  );
+});
+
+test('a gRPC call passes the same checks as a request, and gets the status that makes its sender retry or give up', async (t) => {
+  const key = newKeyFile();
+  const node = await startTestNode(undefined, { 'key-file': key, 'allow-anonymous': 'read' });
+  t.after(() => node.node.close());
+  await node.node.ready;
+  const authorization = `Bearer ${await newToken(node.url, key, 'sender', '--role=write')}`;
+  const session = grpcSession(t, node.url);
+  const messageOf = (name: string): Uint8Array => protobufOfJson(otlpJson(shop, [gauge(name, Date.now())]));
+  const zipped = grpcBodyOf(gzipSync(messageOf('zipped'))).fill(1, 0, 1);
+  const plain = grpcBodyOf(messageOf('plain'));
+  const refused = grpcBodyOf(messageOf('refused'));
+  const calls: [Uint8Array, Record<string, string>, string, RegExp?][] = [
+    [plain, { authorization }, '0'],
+    [zipped, { authorization, 'grpc-encoding': 'gzip' }, '0'],
+    [plain, { authorization, 'grpc-encoding': 'gzip', 'content-type': 'application/grpc+proto' }, '0'],
+    [refused, {}, '14', /^LOG_IN_NEEDED/],
+    [refused, { authorization: 'Bearer wrong' }, '14', /^LOG_IN_REFUSED/],
+    [refused, { authorization, 'grpc-encoding': 'zstd' }, '3', /compress with gzip/],
+    [Buffer.concat([refused, refused]), { authorization }, '3', /not exactly one gRPC message/],
+    [refused.subarray(0, 9), { authorization }, '3', /not exactly one gRPC message/],
+    [new Uint8Array(), { authorization }, '3', /not exactly one gRPC message/],
+    [grpcBodyOf(new Uint8Array(40 * mib)).subarray(0, 9), { authorization }, '8', /^HTTP_BODY_TOO_LARGE/],
+    [
+      refused,
+      { authorization, ':path': otlpGrpcPath.replace('metrics.v1.Metrics', 'trace.v1.Trace') },
+      '12',
+      /only metrics/,
+    ],
+    [refused, { authorization, ':path': '/api/v1/write' }, '12', /only metrics/],
+  ];
+  for (const [body, headers, status, text] of calls) {
+    const answer = await grpcCall(session, body, headers);
+    assert.equal(answer.status, status, answer.text);
+    assert.equal(answer.isTrailed, status === '0');
+    if (text) assert.match(answer.text, text);
+    else assert.deepEqual([...answer.body], [0, 0, 0, 0, 0]);
+  }
+  // Java's exporter chooses HTTP/1.1 if it has TLS.
+  const headers = { authorization, 'content-type': 'application/grpc' };
+  const older = await fetch(node.url + otlpGrpcPath, {
+    method: 'POST',
+    headers,
+    body: Buffer.from(grpcBodyOf(messageOf('older'))),
+  });
+  assert.deepEqual([older.status, older.headers.get('grpc-status')], [200, '0']);
+  assert.deepEqual(await valuesOf(node, 'count({job="shop"})', Date.now()), [3]);
+  assert.deepEqual(await valuesOf(node, 'refused', Date.now()), []);
+});
+
+test('Status names a sender at a wrong path, but not one of traces', async () => {
+  const send = (at: string, agent: string) =>
+    fetch(running.url + at, { method: 'POST', headers: { 'user-agent': agent } });
+  await send('/otlp/v1/metrics', 'astray');
+  assert.match(await (await send('/v1/traces', 'tracer')).text(), /only metrics/);
+  const problems = await untilProblem(running, /astray at 127.0.0.1 \(wrong path: send OTLP to \/v1\/metrics\)/);
+  assert.doesNotMatch(problems, /tracer/);
 });

@@ -200,7 +200,7 @@ groups:
       - alert: TimbalaWritesFail
         expr: |
           max by (instance) (
-            rate(timbala_http_requests_total{handler=~"/write|/api/v1/(write|push|otlp/.*|import/.*)", code=~"5..", code!="511"}[2m]) > 0
+            rate(timbala_http_requests_total{handler=~"/write|/v1/metrics|/opentelemetry.*|/api/v1/(write|push|otlp/.*|import/.*)", code=~"5..", code!="511"}[2m]) > 0
           )
         for: 5m
         labels:
@@ -212,7 +212,7 @@ groups:
       - alert: TimbalaSendersRefused
         expr: |
           max by (instance) (
-            rate(timbala_http_requests_total{handler=~"/write|/api/v1/(write|push|otlp/.*)", code=~"511|429"}[2m]) > 0
+            rate(timbala_http_requests_total{handler=~"/write|/v1/metrics|/opentelemetry.*|/api/v1/(write|push|otlp/.*)", code=~"511|429"}[2m]) > 0
           )
         for: 5m
         labels:
@@ -224,7 +224,7 @@ groups:
       - alert: TimbalaWritesRejected
         expr: |
           max by (instance, code) (
-            rate(timbala_http_requests_total{handler=~"/write|/api/v1/(write|push|otlp/.*|import/.*)", code=~"4..", code!="429"}[5m]) > 0
+            rate(timbala_http_requests_total{handler=~"/write|/v1/metrics|/opentelemetry.*|/api/v1/(write|push|otlp/.*|import/.*)", code=~"4..", code!="429"}[5m]) > 0
           )
         for: 15m
         labels:

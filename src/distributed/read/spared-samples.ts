@@ -1,7 +1,7 @@
 // The samples that a node leaves out of its answer, because it sends their rollups (docs/formats/answer.md, "Rollups").
 // Both nodes compute their times from the rollups.
 import { minuteMs } from '../../base/index.ts';
-import { appendSamples, keepUsable, rollupAt, Rollups, SampleBuffer } from '../../model/index.ts';
+import { appendSamples, keepUsable, rollupAt, type RollupField, Rollups, SampleBuffer } from '../../model/index.ts';
 import type { SelectedSeries, TimeRange } from '../../promql/index.ts';
 import { rangesOutside } from '../../storage/index.ts';
 import { keepRanges } from './segment-ranges.ts';
@@ -29,12 +29,12 @@ export class SparingReader {
   readonly samples = new SampleBuffer();
   readonly #some = new SampleBuffer();
 
-  /** `within`: the times that this node serves. */
-  read(series: SelectedSeries, within: readonly TimeRange[], spare: WantedSamples['spare']): void {
+  /** `within`: the times that this node serves. `field`: given if the series needs another one than the request names. */
+  read(series: SelectedSeries, within: readonly TimeRange[], spare: WantedSamples['spare'], field?: RollupField): void {
     const { rollups, samples } = this;
     rollups.clear();
     if (spare) {
-      series.readRollups?.(rollups, spare.windows.field);
+      series.readRollups?.(rollups, field ?? spare.windows.field);
       rollups.keepWithin(within);
       keepUsable(rollups, spare.windows);
     }

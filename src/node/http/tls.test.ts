@@ -8,6 +8,7 @@ import { connect as connectSecurely } from 'node:tls';
 import { minuteMs, secondMs } from '../../base/index.ts';
 import type { HttpServer, HttpTls, Log } from '../../ports/index.ts';
 import { hasOpenssl, signsNobody, TestCertificates } from '../../../test/fixtures/node/certificates.ts';
+import { grpcCall, grpcSession } from '../../../test/fixtures/node/grpc.ts';
 import { SocketHttp } from './server.ts';
 
 suite('HTTPS', { skip: hasOpenssl ? false : 'SKIPPED, NOT PROVED: no openssl' }, () => {
@@ -32,13 +33,14 @@ suite('HTTPS', { skip: hasOpenssl ? false : 'SKIPPED, NOT PROVED: no openssl' },
     maxVersion: 'TLSv1.3',
     ciphers: [],
     curves: [],
+    offersHttp2: true,
     ...more,
   });
 
   async function serve(t: TestContext, more?: Partial<HttpTls>): Promise<HttpServer> {
     const log: Log = { debug() {}, info() {}, warn() {}, error() {}, child: () => log };
     const routes = [{ methods: ['GET'], path: '/', handler: () => ({ status: 200, headers: {} }) }];
-    const server = await new SocketHttp(log).listen('127.0.0.1', 0, routes, { tls: settings(more) });
+    const server = await new SocketHttp(log).listen('127.0.0.1', 0, routes, { tls: settings(more), grpcPath: '/' });
     t.after(() => server.close(0));
     return server;
   }
@@ -53,6 +55,29 @@ suite('HTTPS', { skip: hasOpenssl ? false : 'SKIPPED, NOT PROVED: no openssl' },
   const clientOf = (team: string, chain = pem(team)): RequestOptions => ({
     cert: pem(`${team}-client`) + chain,
     key: certificates.read(`${team}-client.key`),
+  });
+
+  test('only a client without HTTP/1.1 gets HTTP/2, after the check of its certificate, and not if it is withdrawn', async (t) => {
+    const rules = { clients: 'verified', clientAuthority: pem('red') } as const;
+    const server = await serve(t, rules);
+    const chosen = async (ALPNProtocols: string[]): Promise<unknown> => {
+      const { cert, key } = clientOf('red');
+      const socket = connectSecurely({ ...server.address, ca: pem('root'), cert, key, ALPNProtocols });
+      t.after(() => socket.destroy());
+      return once(socket, 'secureConnect').then(
+        () => socket.alpnProtocol,
+        () => 'refused',
+      );
+    };
+    const answerOf = async (team: string): Promise<string> => {
+      const { cert, key } = clientOf(team);
+      const session = grpcSession(t, `https://127.0.0.1:${server.address.port}`, { ca: pem('root'), cert, key });
+      return (await grpcCall(session, new Uint8Array())).status ?? 'refused';
+    };
+    assert.deepEqual([await chosen(['h2', 'http/1.1']), await chosen(['h2'])], ['http/1.1', 'h2']);
+    assert.deepEqual([await answerOf('red'), await answerOf('blue')], ['12', 'refused']);
+    server.setTls(settings({ ...rules, offersHttp2: false }));
+    assert.deepEqual([await chosen(['h2', 'http/1.1']), await chosen(['h2'])], ['http/1.1', 'refused']);
   });
 
   test('a URL may be as long, and take as long, as without TLS', async (t) => {

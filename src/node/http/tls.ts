@@ -64,13 +64,17 @@ export function secureServer(tls: HttpTls): SecureServer {
     // `allowPartialTrustChain` for this, but its servers do not pass it on.
     server['_sharedCreds'].context.setAllowPartialTrustChain();
   };
+  // Browsers and Prometheus offer both, and must stay on HTTP/1.1, because HTTP/2 reaches only gRPC.
+  const ALPNCallback: ServerOptions['ALPNCallback'] = ({ protocols }) =>
+    ['http/1.1', ...(current.offersHttp2 ? ['h2'] : [])].find((name) => protocols.includes(name));
   return {
     // `isLetIn` checks the certificates of clients, so that all rules are in one place.
-    options: { ...contextOptions(tls), rejectUnauthorized: false },
+    options: { ...contextOptions(tls), rejectUnauthorized: false, ALPNCallback },
     attach(attached) {
       server = attached as OpenServer;
       applyClientRules();
-      server.on('secureConnection', (socket) => {
+      // It must come before the listener that hands the socket to a protocol.
+      server.prependListener('secureConnection', (socket) => {
         if (!isLetIn(socket, current)) socket.destroy();
       });
       // Without a handshake, no answer can be sent.

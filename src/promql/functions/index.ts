@@ -13,7 +13,7 @@ export {
   sortedQuantileOf,
 } from './quantile.ts';
 export { isIntegralStrategy } from './over-time.ts';
-export { rangeFunctions } from './range-functions.ts';
+export { counterFunctions, rangeFunctions } from './range-functions.ts';
 export type { RangeFunction, RangeWindow } from './range-window.ts';
 export { smoothingProblem } from './rate.ts';
 export { hasRestarted, hasStartedAfter, overlaps } from './start-timestamps.ts';

@@ -3,6 +3,9 @@ import * as overTime from './over-time.ts';
 import type { RangeFunction } from './range-window.ts';
 import * as rates from './rate.ts';
 
+/** The functions that take a counter. */
+export const counterFunctions: ReadonlySet<string> = new Set(['rate', 'irate', 'increase', 'resets']);
+
 /** Each function gets only windows with at least one sample. A function that needs two sets `absent`. */
 export const rangeFunctions: ReadonlyMap<string, RangeFunction> = new Map([
   ['rate', rates.rate],

@@ -18,6 +18,8 @@ export interface Evaluation {
   readonly delayedNameRemoval: boolean;
   /** True: start timestamps of samples show when a counter was reset. */
   readonly usesStartTimestamps: boolean;
+  /** True for the expression of a recording rule. */
+  readonly isRecorded: boolean;
   readonly kernels?: EngineKernels | undefined;
   readonly control: QueryControl;
   readonly annotations: Annotations;
@@ -32,7 +34,7 @@ export interface Evaluation {
 /** `explain`: the text of the query and a monotonic clock, if the result must have an explanation. */
 export function newEvaluation(
   of: Pick<Evaluation, 'lookbackDeltaMs' | 'delayedNameRemoval' | 'control' | 'kernels'> &
-    Partial<Pick<Evaluation, 'usesStartTimestamps'>>,
+    Partial<Pick<Evaluation, 'usesStartTimestamps' | 'isRecorded'>>,
   explain?: { readonly text: string; readonly nowMs: () => number },
 ): Evaluation {
   const stats = {
@@ -44,6 +46,6 @@ export function newEvaluation(
   };
   const explanation = explain && new Explanation(explain.text, stats, explain.nowMs);
   const loaded = new LoadedSeries(of.control, stats);
-  const known = { usesStartTimestamps: false, mayHaveHistograms: false, ...of };
+  const known = { usesStartTimestamps: false, isRecorded: false, mayHaveHistograms: false, ...of };
   return { ...known, annotations: new Annotations(), stats, loaded, explanation };
 }

@@ -45,7 +45,12 @@ interface Selector extends Node, Reference {
   readonly matchers: readonly Matcher[];
   /** The query needs only the counts and sums of histograms (mark-histogram-totals.ts). */
   readonly needsTotalsOnly?: boolean;
+  /** Left out: the values that it finds go into the result (mark-delta-use.ts). */
+  readonly deltaUse?: DeltaUse;
 }
+
+/** `counter`: a function takes them for the values of a counter. `presence`: it only matters whether there are any. */
+export type DeltaUse = 'counter' | 'presence';
 
 export interface InstantSelectorNode extends Selector {
   readonly kind: 'instant-selector';

@@ -4,6 +4,7 @@ import { TimbalaError } from '../../base/index.ts';
 import { describeType, type Expression, parseExpression, resolveDurations, typeOf } from '../parse/index.ts';
 import { foldConstants } from './fold-constants.ts';
 import { Grid } from './grid.ts';
+import { markDeltaUse } from './mark-delta-use.ts';
 import { markHistogramTotals } from './mark-histogram-totals.ts';
 import { markStepInvariant } from './mark-step-invariant.ts';
 import type { PlanNode } from './plan-node.ts';
@@ -20,7 +21,12 @@ export interface Plan {
 }
 
 /** Step invariance comes last, because it must see folded constants. */
-const rules: readonly ((root: PlanNode) => PlanNode)[] = [foldConstants, markHistogramTotals, markStepInvariant];
+const rules: readonly ((root: PlanNode) => PlanNode)[] = [
+  foldConstants,
+  markHistogramTotals,
+  markDeltaUse,
+  markStepInvariant,
+];
 
 /** Leaves `expression` as it is. Throws PROMQL_PARSE and PROMQL_INVALID. */
 export function planQuery(query: TimedQuery, expression = parseExpression(query.text)): Plan {

@@ -70,13 +70,13 @@ export class EvaluatedPart {
     const mostCount = Math.min(slotsMax, this.#slotsCount);
     // Some slots of the longest part show how many series there are.
     const probes = await this.#ask(
-      [0, mostCount >> 1, mostCount - 1].map((slot) => ({ text, timeMs: this.#timeOf(slot) })),
+      [0, mostCount >> 1, mostCount - 1].map((slot) => ({ text, timeMs: this.#timeOf(slot), isRecorded: true })),
     );
     const seriesCount = Math.max(1, ...probes.map((probe) => (probe instanceof Error ? 0 : probe.samples.length)));
     this.#slotsCount = Math.min(mostCount, Math.ceil(samplesUsual / seriesCount));
     // One slot that fails makes a query over many fail. So the part shrinks until it ends before that slot, or is short.
     while (!timesOfQuery.test(text)) {
-      const result = await this.#askAll(text);
+      const result = await this.#askAll(text, true);
       if (!(result instanceof Error)) return void (this.#found = byTime(result.samples));
       if (this.#slotsCount <= singleSlotsMax) break;
       this.#slotsCount = Math.ceil(this.#slotsCount / 2);
@@ -87,7 +87,9 @@ export class EvaluatedPart {
 
   /** Evaluates the rule at each of these times by itself. */
   async evaluateAt(timesMs: readonly number[]): Promise<void> {
-    const results = await this.#ask(timesMs.map((timeMs) => ({ text: this.task.rule.expression, timeMs })));
+    const results = await this.#ask(
+      timesMs.map((timeMs) => ({ text: this.task.rule.expression, timeMs, isRecorded: true })),
+    );
     for (const [index, result] of results.entries())
       this.#found.set(timesMs[index] as number, result instanceof Error ? result : result.samples);
   }
@@ -105,9 +107,9 @@ export class EvaluatedPart {
     return byTime(result.samples);
   }
 
-  async #askAll(text: string): Promise<RuleResult | Error> {
+  async #askAll(text: string, isRecorded = false): Promise<RuleResult | Error> {
     const until = { endMs: this.#timeOf(this.#slotsCount - 1), stepMs: this.task.group.intervalMs };
-    return (await this.#ask([{ text, timeMs: this.#timeOf(-1), until }]))[0] as RuleResult | Error;
+    return (await this.#ask([{ text, timeMs: this.#timeOf(-1), until, isRecorded }]))[0] as RuleResult | Error;
   }
 
   async #ask(queries: readonly RuleQuery[]): Promise<(RuleResult | Error)[]> {

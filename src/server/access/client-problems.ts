@@ -29,12 +29,14 @@ export class ClientProblems {
   /** Only while a node with a key has anonymous roles. */
   readonly #anonymous: AnonymousClients | undefined;
   readonly #refusedSenders: RecentClients;
+  readonly #losingSenders: RecentClients;
   readonly #refusedBackups: RecentClients;
   readonly #certified: RecentClients;
 
   constructor(clock: Clock, isOpenBesideKey: boolean) {
     this.#anonymous = isOpenBesideKey ? new AnonymousClients(clock) : undefined;
     this.#refusedSenders = new RecentClients(clock);
+    this.#losingSenders = new RecentClients(clock);
     this.#refusedBackups = new RecentClients(clock, refusedBackupDays * dayMs);
     this.#certified = new RecentClients(clock);
   }
@@ -46,6 +48,12 @@ export class ClientProblems {
 
   noteRefusedSender(request: HttpRequest, user: string, reason: string): void {
     this.#refusedSenders.note(`${clientText(request, user)} (${causeOf(reason)})`);
+  }
+
+  /** The node has refused some or all of the data of this request for good. A client has one entry for each code that begins a reason. */
+  noteLostData(request: HttpRequest, reason: string): void {
+    const client = clientText(request, request.user ?? '');
+    this.#losingSenders.note(`${client} (${causeOf(reason)})`, `${client} ${reason.split(':', 1)[0]}`);
   }
 
   /** `reason`: undefined if it is admitted, which ends the entry of its address. */
@@ -66,6 +74,11 @@ export class ClientProblems {
       this.#refusedSenders.listed,
       `${lately} writes were refused for the credential or the tenant of these senders`,
       'Give each a token with the role write and its tenant, or stop it. Most senders keep their samples for a while, and send them then.',
+    );
+    warn(
+      this.#losingSenders.listed,
+      `${lately} the node refused data of these senders`,
+      'Correct each sender, or stop it. For the details, look for write-refused and samples-skipped in the log.',
     );
     warn(
       this.#refusedBackups.listed,

@@ -9,6 +9,7 @@ import { newKeyFile, startTestNode, type TestNode } from '../../../test/fixtures
 import { bearer, keyHeaders, newToken } from '../../../test/fixtures/server/tokens.ts';
 import { LocalCredentials, localSecretBytes, localSecretName, type Role, roleNames } from '../../access/index.ts';
 import { NodeHashes } from '../../node/index.ts';
+import { otlpGrpcPath } from '../../wire/index.ts';
 import type { OptionName } from '../ground/options.ts';
 
 const key = newKeyFile();
@@ -16,7 +17,9 @@ const senderStatuses = new Map([
   ['/api/v1/write', '511'],
   ['/api/v1/push', '511'],
   ['/write', '511'],
+  ['/v1/metrics', '429'],
   ['/api/v1/otlp/v1/metrics', '429'],
+  [otlpGrpcPath, '429'],
 ]);
 
 async function withOptions(

@@ -4,7 +4,7 @@ import type { Role } from '../../access/index.ts';
 import type { InterfaceFiles } from '../../api/index.ts';
 import type * as z from 'zod';
 import { TimbalaError, maskedUrl, isLoopback } from '../../base/index.ts';
-import type { OtlpSettings } from '../../wire/index.ts';
+import { type OtlpSettings, usualOtlpSettings } from '../../wire/index.ts';
 import { type HostPort, type OptionName, optionNames, options, type RetentionOption } from './options.ts';
 
 /** Configuration of a cluster member, or of the node that founds the cluster (docs/decisions/0013). */
@@ -143,7 +143,7 @@ export function parseConfig(
       translationStrategy: parse('otlp-translation-strategy'),
       promotedAttributes: parse('otlp-promote-resource-attributes'),
       keepsIdentifyingAttributes: parse('otlp-keep-identifying-resource-attributes'),
-      storesDeltas: parse('otlp-native-delta-ingestion'),
+      derivesInstance: usualOtlpSettings.derivesInstance,
     },
     traceUrl: parse('trace-url'),
     logLevel: parse('log-level'),

@@ -1,8 +1,10 @@
 // Advice for a request to a path of Mimir, Cortex, Thanos, VictoriaMetrics, InfluxDB or a Pushgateway. Senders log the body of a 404,
 // so that is where an operator who has changed only the host in a URL will look.
 
-const adviceByPath: readonly (readonly [path: RegExp, advice: string])[] = [
-  [/\/v1\/metrics$|^\/opentelemetry\//, 'send OTLP to /api/v1/otlp/v1/metrics'],
+type AdviceByPath = readonly (readonly [path: RegExp, advice: string])[];
+
+const ofSenders: AdviceByPath = [
+  [/\/v1\/metrics$|^\/(?:opentelemetry\/api\/v1\/push|(?:api\/v1\/)?otlp)$/, 'send OTLP to /v1/metrics'],
   [/^\/metrics\/job[/@]/, 'push the text format to /api/v1/import/prometheus/metrics/job/JOB'],
   [
     /\/influx\/|^\/api\/v2\/write$/,
@@ -10,6 +12,10 @@ const adviceByPath: readonly (readonly [path: RegExp, advice: string])[] = [
   ],
   [/\/(?:push|receive|write|remote_write)$|^\/insert\/[^/]+\/prometheus$/, 'send remote write to /api/v1/write'],
   [/\/api\/v1\/import(?:\/\w+)?$/, 'use timbala import, or send the text format to /api/v1/import/prometheus'],
+];
+
+const ofOthers: AdviceByPath = [
+  [/\/v1\/(?:traces|logs)$/, 'this server stores only metrics; send traces and logs elsewhere'],
   [/\/api\/v1\/export(?:\/\w+)?$/, 'use timbala export'],
   [
     /^\/(?:prometheus|api\/prom|api\/v1|select\/[^/]+\/prometheus)\/api\/v1\//,
@@ -18,8 +24,9 @@ const adviceByPath: readonly (readonly [path: RegExp, advice: string])[] = [
   [/^\/-\/quit$/, 'stop the node with SIGTERM'],
 ];
 
-/** `url`: the path with its query string. No advice repeats a part of it. */
-export function adviceForPath(url: string): string | undefined {
-  const path = url.replace(/\/?(?:\?.*)?$/s, '');
-  return adviceByPath.find(([pattern]) => pattern.test(path))?.[1];
+/** No advice repeats a part of the path. */
+export function adviceForPath(path: string): { readonly advice: string; readonly isOfSender: boolean } | undefined {
+  const bare = path.replace(/\/$/, '');
+  const found = [...ofSenders, ...ofOthers].find(([pattern]) => pattern.test(bare));
+  return found && { advice: found[1], isOfSender: ofSenders.includes(found) };
 }

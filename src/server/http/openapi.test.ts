@@ -71,9 +71,10 @@ before(async () => {
 after(() => running.node.close());
 
 const routes = await routesOfNode();
-/** Routes for browsers, and routes that may change without notice. */
+/** Routes for browsers and for gRPC, and routes that may change without notice. */
 const leftOut = [
   /^\/-\/data-directory$/,
+  /^\/opentelemetry\.proto\./,
   /^\/(?:|query|graph|docs.*|alertmanager-discovery|flags|config|service-discovery|tsdb-status|assets\/.*)$/,
   /^\/(?:log(?:in|out)|oidc-\w+|internal\/.*)$/,
 ];

@@ -1,4 +1,4 @@
-// The section `otlp`, with the keys and defaults of Prometheus.
+// The section `otlp`, with the keys and defaults of Prometheus, and `timbala.derive_otlp_instance`.
 import * as z from 'zod';
 import { filledText, flag, list, section } from '../../documents/yaml/index.ts';
 import { type OtlpSettings, translationStrategies, usualOtlpSettings } from '../../wire/index.ts';
@@ -20,11 +20,11 @@ const otlpShape = section({
   label_name_preserve_multiple_underscores: flag.default(true),
 });
 
-export type OtlpOfFile = Omit<OtlpSettings, 'storesDeltas'>;
+const timbala = { derive_otlp_instance: flag.default(usualOtlpSettings.derivesInstance) };
 
-export const otlpSection: FileSection<OtlpOfFile> = {
-  keys: { top: { otlp: otlpShape.optional() }, global: {}, timbala: {} },
-  read({ file }) {
+export const otlpSection: FileSection<OtlpSettings> = {
+  keys: { top: { otlp: otlpShape.optional() }, global: {}, timbala },
+  read({ file, own }) {
     const given = file.parse(otlpShape, ['otlp']);
     const { promote_all_resource_attributes: promotesAll, ignore_resource_attributes: ignored } = given;
     if (promotesAll && given.promote_resource_attributes.length > 0)
@@ -40,6 +40,7 @@ export const otlpSection: FileSection<OtlpOfFile> = {
       convertsHistograms: given.convert_histograms_to_nhcb,
       omitsKeyPrefix: !given.label_name_underscore_sanitization,
       collapsesUnderscores: !given.label_name_preserve_multiple_underscores,
+      derivesInstance: own('derive_otlp_instance', timbala.derive_otlp_instance),
     };
   },
   check: async () => undefined,

@@ -10,11 +10,12 @@ import { ClusterSession } from '../../distributed/read/index.ts';
 import { Labels, metricNameLabel } from '../../model/index.ts';
 import { type Clock, sleep } from '../../ports/index.ts';
 import {
+  leavesOutDeltas,
   parsedExpression,
   type PreparedQuery,
   type PromqlEngine,
   type QueryControl,
-  type QueryValue,
+  type QueryResult,
   type Selection,
   type SeriesView,
 } from '../../promql/index.ts';
@@ -39,6 +40,7 @@ export interface TypedCallsHost {
 }
 
 type Outcome = TypedResult | 'slow';
+type Evaluated = Pick<QueryResult, 'value' | 'warnings'>;
 
 /** After this time, a call begins no further query, so that other jobs can run. United reads do not count. */
 const callMs = secondMs;
@@ -173,8 +175,8 @@ export class TypedCalls {
     if (!member) return undefined;
     const control = this.#host.control(call);
     try {
-      const value = member.prepared.evaluate(member.selections, control);
-      if (batch.session.warnings().length === 0) return packSamples(value, false, this.#host.rulesBytesMax);
+      const result = member.prepared.evaluate(member.selections, control);
+      if (batch.session.warnings().length === 0) return this.#pack(result, false);
     } catch (error) {
       if (hasCode(error, 'QUERY_CANCELLED')) return 'slow';
       // A broken rule does not cost the others their read.
@@ -192,7 +194,7 @@ export class TypedCalls {
     const control = this.#host.control(call);
     const session = this.#host.openSession(call);
     try {
-      const value = await this.#valueOf(call, query, this.#host.view(session, call), control);
+      const result = await this.#resultOf(call, query, this.#host.view(session, call), control);
       if (session instanceof ClusterSession && session.isOfMinority) {
         throw new TimbalaError('READ_INCOMPLETE', session.warnings().join('; '));
       }
@@ -200,7 +202,7 @@ export class TypedCalls {
       const [lack] = lacksOf(session);
       if (!isForOthers)
         return {
-          ...packSamples(value, session.warnings().length > 0, this.#host.rulesBytesMax),
+          ...this.#pack(result, session.warnings().length > 0),
           ...(lack !== undefined && { lack }),
         };
     } catch (error) {
@@ -217,15 +219,21 @@ export class TypedCalls {
     return this.#evaluateAlone(call, query, false);
   }
 
-  async #valueOf(call: TypedCall, query: TypedQuery, view: SeriesView, control: QueryControl): Promise<QueryValue> {
-    const { text, timeMs, until, metricsFromMs } = query;
+  #pack({ value, warnings }: Evaluated, mayLackSamples: boolean): TypedResult {
+    const packed = packSamples(value, mayLackSamples, this.#host.rulesBytesMax);
+    const warning = warnings.find(leavesOutDeltas);
+    return warning === undefined ? packed : { ...packed, warning };
+  }
+
+  async #resultOf(call: TypedCall, query: TypedQuery, view: SeriesView, control: QueryControl): Promise<Evaluated> {
+    const { text, timeMs, until, metricsFromMs, isRecorded } = query;
     const engine = this.#host.engine(call);
-    if (until) return (await engine.rangeQuery({ text, startMs: timeMs, ...until }, view, control)).value;
-    if (metricsFromMs === undefined) return (await engine.instantQuery(query, view, control)).value;
+    if (until) return engine.rangeQuery({ text, startMs: timeMs, ...until, isRecorded }, view, control);
+    if (metricsFromMs === undefined) return engine.instantQuery(query, view, control);
     const request = { selectors: [parseSelector(text)], startMs: metricsFromMs, endMs: timeMs };
     const labels = (await view.labelValues(metricNameLabel, request, control)).map((name) =>
       Labels.of({ [metricNameLabel]: name }),
     );
-    return { kind: 'vector', timeMs, labels, values: new Float64Array(labels.length) };
+    return { value: { kind: 'vector', timeMs, labels, values: new Float64Array(labels.length) }, warnings: [] };
   }
 }

@@ -56,6 +56,8 @@ export type RulesHandlers = {
   readonly metrics: () => MetricFamily[];
   /** What is wrong on this node, as sentences. They name only the rules of these tenants. */
   readonly troubles: (tenants: Tenants) => string[];
+  /** The same for rules that leave out series of deltas. */
+  readonly ignoredDeltas: (tenants: Tenants) => string[];
   readonly delivery: (tenants: Tenants) => AlertDelivery;
   /** Whether these tenants have a group for which no query offset is set. */
   readonly usesUsualOffset: (tenants: Tenants) => boolean;

@@ -16,6 +16,7 @@ import type { ThreadPorts } from '../ground/role.ts';
 
 /** The role uses no other port. */
 const inline = new InlineWorkers({ random: new SimRandom(1) } as unknown as ThreadPorts);
+const terms = { settings: usualOtlpSettings, noteSharedJob: () => {} };
 const clock = new SimClock(0);
 const started: WorkerHandle[] = [];
 const workers: Workers = {
@@ -45,7 +46,7 @@ test('requests wait while earlier translations use too much memory', async () =>
       requestBytesMax: 64 * kib,
       scrapeModule: loadTestModule('scrape'),
     },
-    () => usualOtlpSettings,
+    terms,
   );
   const writing: (() => void)[] = [];
   const write = ({ pointsCount }: TranslatedWrites): Promise<number> =>
@@ -74,7 +75,7 @@ test('a request over the limit is refused, whether compressed or not', async () 
       requestBytesMax: 64 * kib,
       scrapeModule: loadTestModule('scrape'),
     },
-    () => usualOtlpSettings,
+    terms,
   );
   await assert.rejects(
     otlp.translate(bodyOf(65 * kib), async () => undefined),
@@ -92,7 +93,7 @@ test('if the worker dies, its request fails and the next request starts another 
       requestBytesMax: 64 * kib,
       scrapeModule: loadTestModule('scrape'),
     },
-    () => usualOtlpSettings,
+    terms,
   );
   const countPoints = async ({ pointsCount }: TranslatedWrites): Promise<number> => pointsCount;
   started.length = 0;
@@ -114,7 +115,7 @@ test('the worker ends after an hour without a request', async () => {
       requestBytesMax: 64 * kib,
       scrapeModule: loadTestModule('scrape'),
     },
-    () => usualOtlpSettings,
+    terms,
   );
   started.length = 0;
   const startedCounts: number[] = [];

@@ -10,11 +10,9 @@ export interface NativePoint extends ObservedPoint {
   readonly histogram: NativeHistogram | undefined;
 }
 
-/** The first point, with the earliest start and the exemplars of all. */
+/** The first point, with the exemplars of all. */
 function united<Point extends ObservedPoint>(points: readonly Point[]): Point {
-  const startMs = points.reduce((least, point) => Math.min(least, point.startMs || Infinity), Infinity);
-  const exemplars = points.flatMap((point) => point.exemplars);
-  return { ...(points[0] as Point), startMs: startMs === Infinity ? 0 : startMs, exemplars };
+  return { ...(points[0] as Point), exemplars: points.flatMap((point) => point.exemplars) };
 }
 
 export const sumOfNumbers = (points: readonly NumberPoint[]): NumberPoint => ({

@@ -1,3 +1,4 @@
 export { protobufOfJson } from './json.ts';
 export { LabelCache } from './label-cache.ts';
+export { SharedSeries } from './shared-series.ts';
 export { translateOtlp } from './translate.ts';

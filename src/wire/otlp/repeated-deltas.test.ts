@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { mib } from '../../base/index.ts';
-import { usualOtlpSettings } from './settings.ts';
 import {
   atMs,
   attributesOf,
@@ -13,8 +12,8 @@ import {
   translated,
 } from '../../../test/fixtures/wire/otlp-requests.ts';
 
-const settings = { ...usualOtlpSettings, storesDeltas: true };
-const samplesOf = (request: Uint8Array): string[] => samplesIn(translated(request, undefined, settings));
+const samplesOf = (request: Uint8Array): string[] =>
+  samplesIn(translated(request)).map((sample) => sample.replace(/__temporality__="delta",?/, ''));
 const deltas = (kind: string, ...points: Json[]): Json => ({
   name: 'd',
   [kind]: { aggregationTemporality: 1, dataPoints: points.map((point) => ({ ...atMs(1000), ...point })) },
@@ -51,7 +50,7 @@ test('each series and millisecond gets one sample, the sum of its deltas, howeve
   );
 });
 
-test('a sum has the earliest start and all exemplars, and a stale marker does not end it', () => {
+test('a sum has no start and all exemplars, and a stale marker does not end it', () => {
   const stale = { flags: 1, asInt: 99 };
   const counted = (value: number, startMs: number): Json => ({
     asInt: value,
@@ -59,7 +58,7 @@ test('a sum has the earliest start and all exemplars, and a stale marker does no
     exemplars: [{ ...atMs(1000), asInt: value }],
   });
   assert.deepEqual(sumOf('sum', stale, counted(1, 900), counted(2, 0), counted(4, 800)), [
-    'd{} 7 @1000 since 800',
+    'd{} 7 @1000',
     ...[1, 2, 4].map((value) => `d{} # {} ${value} @1000`),
   ]);
   for (const kind of ['sum', 'exponentialHistogram']) assert.deepEqual(sumOf(kind, stale, stale), ['d{} stale @1000']);
@@ -91,7 +90,6 @@ test('only deltas that share a millisecond are held, and they have a bound', () 
     translated(
       request((i) => Math.max(2, i)),
       mib,
-      settings,
     ).pointsCount,
     5000,
   );
@@ -100,7 +98,6 @@ test('only deltas that share a millisecond are held, and they have a bound', () 
       translated(
         request(() => 1),
         mib,
-        settings,
       ),
     /WIRE_TOO_LARGE: adding up .* send fewer/,
   );

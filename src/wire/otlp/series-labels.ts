@@ -1,6 +1,12 @@
 // Labels for the series of data points: their attributes, and the job and instance of the resource.
-import { present, TimbalaError } from '../../base/index.ts';
-import { compareUtf8, metricNameLabel } from '../../model/index.ts';
+import { hashBytes, present, TimbalaError } from '../../base/index.ts';
+import {
+  compareUtf8,
+  deltaTemporality,
+  derivedInstanceOf,
+  metricNameLabel,
+  temporalityLabel,
+} from '../../model/index.ts';
 import type { Attribute } from './attributes.ts';
 import type { OtlpScope } from './messages.ts';
 import { labelName } from './names.ts';
@@ -10,6 +16,8 @@ import type { OtlpSettings } from './settings.ts';
 export interface Target {
   readonly job: string;
   readonly instance: string;
+  /** True if the resource has not named its instance, so that a data point may. */
+  readonly isDerived: boolean;
   /** Names and values of additional labels, for series without a label of the same name. */
   readonly promoted: readonly (readonly [name: string, value: string])[];
   /** Those of the scope, which replace labels of the same name. */
@@ -40,7 +48,7 @@ export function resourceLabelsOf(
   const shown = settings.keepsIdentifyingAttributes
     ? named
     : named.filter(({ key }) => !targetAttributes.includes(key));
-  const labels = translateLabels(shown, { ...target, promoted: [] }, settings);
+  const labels = translateLabels(shown, { ...target, isDerived: false, promoted: [] }, settings);
   const hasInfo = shown.length > 0 && (labels.get('job') || labels.get('instance'));
   return { target, info: hasInfo ? pointLabels(labels) : undefined };
 }
@@ -59,7 +67,34 @@ function targetOf(attributes: readonly Attribute[], settings: OtlpSettings): Tar
       const label = labelName(key, settings);
       return label === undefined || value === '' ? [] : [[label, value] as const];
     });
-  return { job: job ?? '', instance: valueOf(serviceInstance) ?? '', promoted: [...new Map(promoted)], ofScope: [] };
+  const id = valueOf(serviceInstance) ?? '';
+  const derives =
+    settings.derivesInstance && !unpromotedAttributes && !promoted.some(([label]) => label === 'instance');
+  const isDerived = id === '' && derives;
+  // A namespace without a name is no part of a job.
+  const labelled = [
+    serviceName,
+    serviceInstance,
+    ...(job === undefined ? [] : [serviceNamespace]),
+    ...promotedAttributes,
+  ];
+  const instance = isDerived ? derivedInstance(attributes.filter(({ key }) => !labelled.includes(key))) : id;
+  return { job: job ?? '', instance, isDerived, promoted: [...new Map(promoted)], ofScope: [] };
+}
+
+/** No UTF-8 has this byte. */
+const separator = Uint8Array.of(0xff);
+
+/**
+ * Stands for the attributes that become no label, so that different resources never share a series (docs/formats/labels.md). Those of the
+ * SDK do not count: every resource has them, and they tell no two senders apart. Empty if no others are left.
+ */
+function derivedInstance(unlabelled: readonly Attribute[]): string {
+  const counted = unlabelled
+    .filter(({ key }) => !key.startsWith('telemetry.'))
+    .sort((a, b) => compareUtf8(a.key, b.key) || compareUtf8(a.value, b.value));
+  const parts = counted.flatMap(({ key, value }) => [Buffer.from(key), separator, Buffer.from(value), separator]);
+  return parts.length > 0 ? derivedInstanceOf(hashBytes(Buffer.concat(parts))) : '';
 }
 
 function scopeLabelsOf({ name, version, schemaUrl, attributes }: OtlpScope, settings: OtlpSettings): Target['ofScope'] {
@@ -76,7 +111,7 @@ function scopeLabelsOf({ name, version, schemaUrl, attributes }: OtlpScope, sett
  */
 export function translateLabels(
   attributes: readonly Attribute[],
-  { job, instance, promoted, ofScope }: Target,
+  { job, instance, isDerived, promoted, ofScope }: Target,
   settings: OtlpSettings,
 ): Map<string, string> {
   const labels = new Map<string, string>();
@@ -90,10 +125,12 @@ export function translateLabels(
   }
   for (const [name, value] of promoted) if (!labels.get(name)) labels.set(name, value);
   if (job !== '') labels.set('job', job);
-  if (instance !== '') labels.set('instance', instance);
+  if (instance !== '' && !(isDerived && labels.get('instance'))) labels.set('instance', instance);
   for (const [name, value] of ofScope) labels.set(name, value);
   // Each series gets a metric name of its own.
   labels.delete(metricNameLabel);
+  // Only the metric says whether it has deltas.
+  labels.delete(temporalityLabel);
   return labels;
 }
 
@@ -105,10 +142,21 @@ export interface PointLabels {
   readonly sizeBytes: number;
   /** True if a label could have the same name as those that buckets and quantiles add, which replace it. */
   readonly isReplaceable: boolean;
+  /** The result of `ofDeltas`, once it has been asked for. */
+  marked?: PointLabels;
 }
 
 export function pointLabels(labels: ReadonlyMap<string, string>): PointLabels {
   const pairs = [...labels].filter(([, value]) => value !== '').flat();
   const sizeBytes = pairs.reduce((sum, { length }) => sum + length, 0);
   return { pairs, sizeBytes, isReplaceable: labels.has('le') || labels.has('quantile') };
+}
+
+/** The labels of a data point with delta temporality. */
+export function ofDeltas(labels: PointLabels): PointLabels {
+  return (labels.marked ??= {
+    pairs: [temporalityLabel, deltaTemporality, ...labels.pairs],
+    sizeBytes: labels.sizeBytes + temporalityLabel.length + deltaTemporality.length,
+    isReplaceable: labels.isReplaceable,
+  });
 }

@@ -30,15 +30,15 @@ export interface OtlpSettings {
   readonly collapsesUnderscores?: boolean;
   /** Whether `target_info` also has the attributes that `job` and `instance` are made from. */
   readonly keepsIdentifyingAttributes: boolean;
-  /** Whether sums and histograms with delta temporality are stored, with their values as they come. */
-  readonly storesDeltas: boolean;
+  /** Whether a resource without an id gets an `instance` from its other attributes. Prometheus gives it none. */
+  readonly derivesInstance: boolean;
 }
 
 export const usualOtlpSettings: OtlpSettings = {
   translationStrategy: 'UnderscoreEscapingWithSuffixes',
   promotedAttributes: [],
   keepsIdentifyingAttributes: false,
-  storesDeltas: false,
+  derivesInstance: true,
 };
 
 export const escapesNames = (strategy: TranslationStrategy): boolean => strategy.startsWith('Underscore');

@@ -133,7 +133,7 @@ test('target_info has the other attributes of the resource, often enough for que
     [240_000, 390_000, 540_000, 600_000].map((timeMs) => `${series} 1 @${timeMs}`),
   );
   assert.deepEqual(infoOf(shop, minutes(1)), []);
-  assert.deepEqual(infoOf({ 'k8s.pod.name': 'p' }, minutes(1)), []);
+  assert.deepEqual(infoOf({ 'telemetry.sdk.language': 'go' }, minutes(1)), []);
   assert.deepEqual(infoOf({ ...pod, 地点: 'x' }, minutes(1)), [`${series} 1 @60000`]);
   // A data point without a time counts as one of 1970.
   assert.equal(infoOf(pod, minutes(0), minutes(30_000_000)).length, 1001);
@@ -143,7 +143,7 @@ test('invalid data points are refused alone, with a reason that names the metric
   const point = { ...time, asInt: 1 };
   const { pointsCount, refusals, bodies } = translated(
     otlpJson(shop, [
-      { name: 'd', sum: { aggregationTemporality: 'AGGREGATION_TEMPORALITY_DELTA', dataPoints: [point, point] } },
+      { name: 'd', sum: { aggregationTemporality: 'AGGREGATION_TEMPORALITY_UNSPECIFIED', dataPoints: [point, point] } },
       { name: 'u', histogram: { dataPoints: [point] } },
       { name: '…', gauge: { dataPoints: [point] } },
       gauge({ ...point, attributes: attributesOf({ 地点: 'x' }) }, point),
@@ -169,7 +169,7 @@ test('invalid data points are refused alone, with a reason that names the metric
       ['HISTOGRAM_INVALID', 2],
     ],
   );
-  assert.match(refusals[0]?.text ?? '', /^metric "d": it has delta temporality.*deltatocumulative/);
+  assert.match(refusals[0]?.text ?? '', /^metric "d": it does not say whether its values are cumulative or deltas/);
 });
 
 test('a large request becomes several bodies, with a limit for their size', () => {

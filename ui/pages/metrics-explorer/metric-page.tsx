@@ -47,7 +47,8 @@ export function MetricPage({ name }: { readonly name: string }) {
   const valuesOf = (label: string) => value?.labels.find((each) => each.name === label)?.values ?? [];
   // Until the series are known, the name decides.
   const hasBounds = !value?.seriesCount || valuesOf('le').length > 0;
-  const facts = { name, metadata, hasBounds, seriesCount: value?.seriesCount ?? 0, splitBy };
+  const hasDeltas = valuesOf('__temporality__').some(([temporality]) => temporality === 'delta');
+  const facts = { name, metadata, hasBounds, hasDeltas, seriesCount: value?.seriesCount ?? 0, splitBy };
   const suited = suitedQueries({ ...facts, filters });
   const preview = suitedQueries({ ...facts, filters: previewFilters });
   return (
@@ -63,6 +64,7 @@ export function MetricPage({ name }: { readonly name: string }) {
           ? `${[metadata.type, metadata.unit].filter(Boolean).join(', ')}: ${metadata.help}`
           : 'No type or help text has been received for this metric.'}
       </p>
+      {hasDeltas && <p class="quiet-text">Its samples are deltas, which rate and increase add up.</p>}
       {error && <FailureNotice failure={error} />}
       {value && !value.isCut && <Annotations warnings={value.warnings} infos={[]} />}
       <GraphHead

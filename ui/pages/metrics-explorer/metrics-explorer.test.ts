@@ -4,7 +4,7 @@ import { parseExpression } from '../../../src/promql/parse/index.ts';
 import { summarizeLabels } from './label-values.ts';
 import { suitedQueries } from './suited-queries.ts';
 
-const facts = { metadata: undefined, seriesCount: 3, hasBounds: true, filters: {}, splitBy: '' };
+const facts = { metadata: undefined, seriesCount: 3, hasBounds: true, hasDeltas: false, filters: {}, splitBy: '' };
 const typed = (type: string) => ({ type, unit: '', help: '' });
 
 test('each type of metric has its graph, in PromQL that the node reads', () => {
@@ -12,6 +12,8 @@ test('each type of metric has its graph, in PromQL that the node reads', () => {
     [{ name: 'a_total' }, 'rate(a_total[5m])'],
     [{ name: 'a', metadata: typed('counter') }, 'rate(a[5m])'],
     [{ name: 'a_total', metadata: typed('gauge') }, 'a_total'],
+    [{ name: 'a', metadata: typed('gauge'), hasDeltas: true }, 'rate(a[5m])'],
+    [{ name: 'a', metadata: typed('histogram'), hasDeltas: true }, 'histogram_quantile(0.5, sum (rate(a[5m])))'],
     [{ name: 'a_count', metadata: typed('summary') }, 'rate(a_count[5m])'],
     [{ name: 'a_bucket' }, 'histogram_quantile(0.5, sum by (le) (rate(a_bucket[5m])))'],
     [{ name: 'a', metadata: typed('histogram') }, 'histogram_quantile(0.5, sum (rate(a[5m])))'],

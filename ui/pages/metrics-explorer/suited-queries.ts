@@ -20,6 +20,8 @@ interface MetricFacts {
   readonly seriesCount: number;
   /** Whether its series have the label `le`. A gauge may be named like a bucket too. */
   readonly hasBounds: boolean;
+  /** Whether any of its series has OpenTelemetry's deltas. Their type may be a gauge, but only their rate means something. */
+  readonly hasDeltas: boolean;
   /** Only series with these labels. */
   readonly filters: Labels;
   /** One line for each value of this label; '' for none. */
@@ -28,14 +30,14 @@ interface MetricFacts {
 
 type Kind = 'buckets' | 'histogram' | 'counter' | 'gauge';
 
-function kindOf({ name, metadata, hasBounds, filters, splitBy }: MetricFacts): Kind {
+function kindOf({ name, metadata, hasBounds, hasDeltas, filters, splitBy }: MetricFacts): Kind {
   const type = metadata?.type;
   const isPart = /_(?:count|sum)$/.test(name);
   // Percentiles need all buckets together. One bucket is a counter of observations.
   if (name.endsWith('_bucket') && hasBounds) return 'le' in filters || splitBy === 'le' ? 'counter' : 'buckets';
   if (isPart && ['histogram', 'summary', 'gaugehistogram'].includes(type ?? '')) return 'counter';
   if (type === 'histogram') return 'histogram';
-  if (type === 'counter') return 'counter';
+  if (type === 'counter' || hasDeltas) return 'counter';
   const isUnknown = type === undefined || type === 'unknown';
   return isUnknown && (isPart || name.endsWith('_total')) ? 'counter' : 'gauge';
 }
