@@ -93,8 +93,13 @@ install_for_full() {
   install_from_pypi moto_server 'moto[server]==5.2.1'
 
   # The comparisons want a Prometheus of today, which the distribution does not have.
-  compile_peer prometheus v0.316.0 github.com/prometheus/prometheus cmd prometheus promtool
-  compile_peer victoriametrics v1.154.1 github.com/VictoriaMetrics/VictoriaMetrics app vmagent victoria-metrics
+  # The latest is built without most discoveries, whose libraries are many, so the tests of Kubernetes and Consul take the one before.
+  compile_peer prometheus v0.316.0 github.com/prometheus/prometheus cmd prometheus
+  TIMBALA_TEST_DISCOVERING_PROMETHEUS=$(command -v prometheus)
+  export TIMBALA_TEST_DISCOVERING_PROMETHEUS
+  GOFLAGS=-tags=remove_all_sd,enable_dns_sd \
+    compile_peer prometheus "$prometheus_version" github.com/prometheus/prometheus cmd prometheus promtool
+  compile_peer victoriametrics v1.159.0 github.com/VictoriaMetrics/VictoriaMetrics app vmagent victoria-metrics
 }
 
 # These two take minutes to build, so only `all` tries their pages of the manual.

@@ -356,7 +356,7 @@ test('samples of a VictoriaMetrics are imported', { skip: withoutVictoria || wit
     const line = `node_load1{job="node",from="victoria"} 1 ${Date.parse('2024-01-31T13:00:00Z')}\n`;
     const sent = await fetch(`${server.url}/api/v1/import/prometheus`, { method: 'POST', body: line });
     assert.ok(sent.ok);
-    await fetch(`${server.url}/internal/force_flush`);
+    await fetch(`${server.url}/internal/force_flush`, { method: 'POST' });
     await run(here.importFromVictoria, { 'http://victoria:8428': server.url });
     assert.equal(await countSeries('node_load1{from="victoria"}'), 1);
   } finally {

@@ -23,13 +23,14 @@ import {
 } from '../operator/support.ts';
 import { dataAt, eventually, serve, textType } from '../scrape/support.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
+import { discoveringPrometheus } from '../support/servers.ts';
 import { clientRules, compareClients, resultOf } from './clients.ts';
 import { compare } from './comparison.ts';
 import type { Setting } from './day.ts';
 import type { Finding } from './findings.ts';
 import { shopRules } from './load.ts';
 import { QuietWatch } from './quiet.ts';
-import { type Server, ServerRoom } from './servers.ts';
+import { prometheusProgram, type Server, ServerRoom } from './servers.ts';
 import { Stack } from './stack.ts';
 
 const [scrapeIntervalMs, ruleIntervalMs] = [4 * secondMs, 8 * secondMs];
@@ -127,7 +128,10 @@ export async function runOperatorDay({
   const [room, random] = [new ServerRoom(t, folder), new SeededRandom(seed)];
   const pick = <Item>(all: readonly Item[]): Item => present(all[Math.floor(random.float() * all.length)], 'an item');
   const [prometheus, members] = await Promise.all([
-    room.prometheus(['--scrape.discovery-reload-interval=500ms']),
+    room.prometheus(
+      ['--scrape.discovery-reload-interval=500ms'],
+      prometheusProgram && discoveringPrometheus(prometheusProgram),
+    ),
     room.cluster({ checkout }),
   ]);
   const victim = pick(members);

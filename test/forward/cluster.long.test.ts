@@ -112,7 +112,7 @@ test('through stops, crashes, double scrapes and backlogs, each missing sample l
     await sleep(intervalMs);
     const stored = await samplesAt(first.url, untilMs, { site: 'north' });
     const lacks = await eventually(async () => {
-      await fetch(`${receivers.get('victoria')}/internal/force_flush`);
+      await fetch(`${receivers.get('victoria')}/internal/force_flush`, { method: 'POST' });
       const counts: Record<string, number> = {};
       for (const [name, url] of receivers) {
         const commands = complete.includes(name) ? [] : await gapCommands(name);

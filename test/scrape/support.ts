@@ -9,7 +9,7 @@ import type { TargetsPage } from '../../src/api/index.ts';
 import { minuteMs } from '../../src/base/index.ts';
 import { skipReason } from '../differential/pair.ts';
 import { removeDirectory, temporaryDirectory } from '../support/processes.ts';
-import { findPrometheus, startPrometheus, startTimbala } from '../support/servers.ts';
+import { discoveringPrometheus, findPrometheus, startPrometheus, startTimbala } from '../support/servers.ts';
 
 /** The context of a test is one. */
 export interface Ending {
@@ -61,9 +61,10 @@ export async function eventually<Result>(check: () => Result | Promise<Result>):
 /** `ofNode`: sections that Prometheus would refuse. */
 export async function startBoth(t: Ending, settings: object, ofNode = {}) {
   const [folder, config] = [scratchFolder(), JSON.stringify(settings, undefined, 1)];
+  const usual = prometheus?.path ?? assert.fail(skipReason);
   const theirs = await startPrometheus({
     directory: join(folder, 'prometheus'),
-    binary: prometheus?.path ?? assert.fail(skipReason),
+    binary: /(?:kubernetes|consul)_sd_configs/.test(config) ? discoveringPrometheus(usual) : usual,
     config,
     extraArguments: ['--enable-feature=exemplar-storage', '--scrape.discovery-reload-interval=500ms'],
   });
