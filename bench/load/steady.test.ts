@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import { describe, test, type TestContext } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { LoadBody } from './generator.ts';
 import { SteadyLoad } from './steady.ts';
 
@@ -48,13 +47,14 @@ describe('steady load', () => {
   });
 
   test('charges a stall to all that was due meanwhile', async (t) => {
+    let requestsCount = 0;
     let stalledUntilMs = 0;
-    const server = await startServer(t, () => Math.max(0, stalledUntilMs - performance.now()));
+    const server = await startServer(t, () => {
+      if (++requestsCount === 10) stalledUntilMs = performance.now() + 300;
+      return Math.max(0, stalledUntilMs - performance.now());
+    });
     const load = new SteadyLoad([server.url], bodies(40), 100);
-    const running = load.run();
-    await sleep(100);
-    stalledUntilMs = performance.now() + 300;
-    await running;
+    await load.run();
     const { medianMs, slowestMs } = load.look();
     assert(slowestMs >= 250, `slowest: ${slowestMs} ms`);
     assert(medianMs >= 30, `median: ${medianMs} ms`);

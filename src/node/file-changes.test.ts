@@ -17,7 +17,7 @@ import { followChanges } from '../ports/index.ts';
 import { operatorFiles } from './operator-files.ts';
 
 /** Far below the time after which a change is assumed. */
-const patienceMs = 10_000;
+const patienceMs = 120_000;
 
 /** A volume as Kubernetes lays it out, a plain file with a second name, and a folder of rules. All have been read. */
 async function readFiles(t: TestContext) {

@@ -8,7 +8,7 @@ import { gib } from '../base/index.ts';
 import { planMemory } from '../server/ground/memory-plan.ts';
 import { decide } from './decide.ts';
 import { type Job, queriesWaitingMax } from './jobs.ts';
-import { firstState, queuedCountOf, type SchedulerEvent } from './state.ts';
+import { firstState, queuedCountOf, type ScheduledJob, type SchedulerEvent } from './state.ts';
 
 function stage(limits: Parameters<typeof schedulerOver>[2]) {
   const clock = new SimClock(0);
@@ -86,30 +86,30 @@ test('a full queue refuses the newest query of the longest branch, and invented 
   assert.deepEqual([wall, [...invented, ...more]].map(waitingCountOf), [498, 499]);
 });
 
-test('with a full queue, each kind of decision takes under a millisecond', () => {
-  const plan = planMemory(16 * gib, 2).queryBudget;
+/** How often a decision looks at a job, if so many queries wait. */
+function looksCountOf(event: SchedulerEvent, waitingCount: number): number {
+  const budget = planMemory(16 * gib, 2).queryBudget;
   const facts = { nowMs: 0, freeBytes: () => gib, residentBytes: () => 0 };
-  const submitted = (id: number): SchedulerEvent => ({
-    kind: 'submitted',
-    id,
-    job: { kind: 'query', tenant: 'a', user: `user ${id % 3}`, dashboard: `${id}`.padStart(200) },
-  });
-  const events = [
-    { kind: 'opened' } as const,
-    ...Array.from({ length: queriesWaitingMax + 20 }, (_, id) => submitted(id)),
-  ];
-  const empty = firstState({ activeMax: 20, workersMax: 2, memoryBytes: 16 * gib, budget: plan });
-  const full = events.reduce((state, event) => decide(state, event, facts).state, empty);
-  assert.equal(queuedCountOf(full), queriesWaitingMax);
+  const events = [{ kind: 'opened' } as const, ...Array.from({ length: waitingCount + 20 }, (_, id) => submitted(id))];
+  const empty = firstState({ activeMax: 20, workersMax: 2, memoryBytes: 16 * gib, budget });
+  const full = events.reduce((state, each) => decide(state, each, facts).state, empty);
+  assert.equal(queuedCountOf(full), waitingCount);
+  let looksCount = 0;
+  const counting: ProxyHandler<ScheduledJob> = { get: (job, name) => (looksCount++, Reflect.get(job, name)) };
+  decide({ ...full, jobs: full.jobs.map((job) => new Proxy(job, counting)) }, event, facts);
+  return looksCount;
+}
+
+const submitted = (id: number): SchedulerEvent => ({
+  kind: 'submitted',
+  id,
+  job: { kind: 'query', tenant: 'a', user: `user ${id % 3}`, dashboard: `${id}`.padStart(200) },
+});
+
+test('with a full queue, each kind of decision looks at each job a bounded number of times', () => {
   for (const event of [submitted(-1), { kind: 'ended', id: 0 }, { kind: 'cancelled', id: 500 }] as const) {
-    // The best of several rounds, because the first ones include the compiler's work.
-    const roundsUs = Array.from({ length: 8 }, () => {
-      const before = process.threadCpuUsage();
-      for (let i = 0; i < 40; i++) decide(full, event, facts);
-      const { user, system } = process.threadCpuUsage(before);
-      return (user + system) / 40;
-    });
-    assert.ok(Math.min(...roundsUs) < 1000, `${event.kind}: ${roundsUs.join()} µs`);
+    const looksCount = looksCountOf(event, queriesWaitingMax);
+    assert.ok(looksCount > queriesWaitingMax && looksCount < 60 * queriesWaitingMax, `${event.kind}: ${looksCount}`);
   }
 });
 

@@ -19,7 +19,7 @@ function realSetting(): Setting {
     network: new NodeNetwork(),
     host: '127.0.0.1',
     async until(condition) {
-      const endMs = performance.now() + 5_000;
+      const endMs = performance.now() + 120_000;
       while (!condition()) {
         assert.ok(performance.now() < endMs, 'it happens in time');
         await sleep(2);

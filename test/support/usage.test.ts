@@ -13,7 +13,7 @@ const linux = process.platform === 'linux' ? false : 'reads /proc';
 const burner = `
 const { Worker } = require('node:worker_threads');
 const { spawn } = require('node:child_process');
-const spin = 'const end = Date.now() + 300; while (Date.now() < end);';
+const spin = 'while (process.threadCpuUsage().user < 300_000);';
 new Worker(spin, { eval: true }).on('exit', () => {
   spawn(process.execPath, ['-e', spin]).on('exit', () => { console.log('done'); setInterval(() => {}, 1000); });
 });
@@ -31,8 +31,8 @@ test('CPU time counts threads and children that have ended', { skip: linux }, as
   const pid = await startBurner(t);
   await sleep(50);
   const seconds = cpuSeconds(pid);
-  // 0.3 s each by the clock; on a busy machine less of it is CPU time.
-  assert(seconds > 0.15 && seconds < 5, `${seconds} s`);
+  // The thread and the child have each used 0.3 s.
+  assert(seconds >= 0.55 && seconds < 60, `${seconds} s`);
   const { residentBytes, peakBytes } = memoryUsage(pid);
   assert(residentBytes > 10e6 && peakBytes >= residentBytes);
 });

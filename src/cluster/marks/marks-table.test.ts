@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { startCpuMs } from '../../../test/support/waiting.ts';
 import { TimbalaError, windowMs } from '../../base/index.ts';
 import { cellKey } from '../contracts.ts';
 import { PartitionSet } from '../partition-set.ts';
 import { MarksTable } from './index.ts';
+import { MarkLayer } from './layer.ts';
 
 const scope = { partition: 7, windowStartMs: 3 * windowMs };
 const cell = cellKey(scope.partition, scope.windowStartMs);
@@ -221,11 +221,11 @@ test('new series in the current window change nothing for readers, and repair ke
   assert.deepEqual(unconfirmed(), [8, 9, 10], 'the comparison has begun');
 });
 
-test('a write of ten years is marked at once', () => {
+test('a write of ten years makes layers only for the windows that are kept', (t) => {
   const marks = new MarksTable();
-  const cpuMs = startCpuMs();
+  const { mock } = t.mock.method(MarkLayer.prototype, 'renew');
   // A layer is as long as its last partition needs.
   marks.markWritten(Array.from({ length: 43_800 }, (_, window) => cellKey(65_535, (1 + window) * windowMs)));
-  assert.ok(cpuMs() < 1000, `${cpuMs()} ms`);
+  assert.equal(new Set(mock.calls.map((call) => call.this)).size, 16);
   assert.equal(marks.oldestWindowMs(65_535), windowMs);
 });

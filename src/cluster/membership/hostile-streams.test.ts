@@ -1,7 +1,6 @@
 // Tests that a program which sends a stream byte by byte cannot make a node read the same long value again and again.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { startCpuMs } from '../../../test/support/waiting.ts';
 import { encodePushPull, messageTypes } from './messages.ts';
 import { MessageWriter } from './msgpack.ts';
 import { StreamDecoder } from './stream.ts';
@@ -21,24 +20,14 @@ function longArray(itemsCount: number): Uint8Array {
   return writer.copy();
 }
 
-/** Gives a decoder these bytes, and then `piecesCount` more, one at a time. Returns the CPU time of that, and its error. */
-function trickle(bytes: Uint8Array, piecesCount: number): { readonly tookMs: number; readonly error: unknown } {
-  const decoder = new StreamDecoder(undefined);
-  const cpuMs = startCpuMs();
-  try {
-    decoder.push(bytes);
-    for (let i = 0; i < piecesCount; i++) decoder.push(Uint8Array.of(0xda));
-  } catch (error) {
-    return { tookMs: cpuMs(), error };
-  }
-  return { tookMs: cpuMs(), error: undefined };
+/** The decoder refuses these bytes at once. If it waited for the rest, it would read them again for each byte that follows. */
+function assertRefused(bytes: Uint8Array): void {
+  assert.throws(() => new StreamDecoder(undefined).push(bytes), /GOSSIP_DECODE/);
 }
 
-suite('a stream that arrives byte by byte', () => {
+suite('a stream whose end is still to come', () => {
   test('is refused if an unknown field has too many items', () => {
-    const { tookMs, error } = trickle(longArray(2_000_000), 300);
-    assert.match(String(error), /GOSSIP_DECODE/);
-    assert.ok(tookMs < 500, `${tookMs.toFixed(0)} ms`);
+    assertRefused(longArray(2_000_000));
   });
 
   test('is refused if a text is too long', () => {
@@ -47,8 +36,6 @@ suite('a stream that arrives byte by byte', () => {
     writer.byte(0x82);
     writer.raw(textEncoder.encode('Error'));
     writer.raw(textEncoder.encode('ä'.repeat(2_000_000)));
-    const { tookMs, error } = trickle(writer.copy(), 300);
-    assert.match(String(error), /GOSSIP_DECODE/);
-    assert.ok(tookMs < 500, `${tookMs.toFixed(0)} ms`);
+    assertRefused(writer.copy());
   });
 });

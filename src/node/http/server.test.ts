@@ -164,11 +164,13 @@ test('a stream is read only as fast as the client receives it, and ended when th
   });
   const { socket } = await open('GET / HTTP/1.1\r\nhost: x\r\n\r\n');
   socket.pause();
-  await sleep(200);
-  const pulledBefore = pulledCount;
-  await sleep(100);
-  assert.equal(pulledCount, pulledBefore, 'nothing is pulled while the client does not read');
-  assert.ok(pulledCount < 500, `${pulledCount} chunks in buffers`);
+  // It pulls until the buffers are full, and then no more.
+  for (let isFull = false; !isFull;) {
+    const pulledBefore = pulledCount;
+    await sleep(100);
+    assert.ok(pulledCount < 500, `${pulledCount} chunks in buffers`);
+    isFull = pulledCount > 0 && pulledCount === pulledBefore;
+  }
   socket.destroy();
   await Promise.all([released, left]);
   await server.close(100);
