@@ -1,6 +1,6 @@
 // `absent` and `absent_over_time`: one series, with 1 at each step where the input has no value. Its labels come from the equality matchers
 // of the selector.
-import { Labels } from '../../model/index.ts';
+import { Labels, type Matcher } from '../../model/index.ts';
 import type { PlanNode } from '../plan/plan-node.ts';
 import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import { metadataLabels } from './label-subset.ts';
@@ -33,12 +33,19 @@ export class AbsentOperator implements VectorOperator {
   }
 }
 
-/** The labels that have an equality matcher and no other matcher. */
+const onlyExcludes = ({ operator, matchesEmpty }: Matcher): boolean => operator.startsWith('!') && matchesEmpty;
+
+/**
+ * The labels that have an equality matcher, and no later matcher. Prometheus looks at the matchers after its storage has moved those that
+ * only exclude series to the end.
+ */
 function pinnedLabels(argument: PlanNode): Labels {
   if (argument.kind !== 'instant-selector' && argument.kind !== 'range-selector') return Labels.empty;
   const pinned = new Map<string, string>();
   const seen = new Set<string>();
-  for (const { name, operator, value } of argument.matchers) {
+  for (const { name, operator, value } of argument.matchers.toSorted(
+    (a, b) => Number(onlyExcludes(a)) - Number(onlyExcludes(b)),
+  )) {
     if (metadataLabels.includes(name)) continue;
     if (operator === '=' && !seen.has(name)) {
       pinned.set(name, value);
