@@ -21,7 +21,7 @@ function stage(...peers: string[]) {
   const clocks = new Clocks('a', clock);
   const members = new Set(['a', ...peers]);
   const hear = (offsets: Readonly<Record<string, number>> = {}, delayMs = 0): void => {
-    for (const peer of peers) clocks.note(peer, startMs + clock.passMs + (offsets[peer] ?? 0) - delayMs);
+    for (const peer of peers) clocks.note(peer, startMs + clock.passMs + (offsets[peer] ?? 0) - delayMs, delayMs);
   };
   const wrong = (): string[] =>
     clocks.offsets(members).flatMap(({ node, offsetMs, isWrong }) => (isWrong ? `${node} ${offsetMs}` : []));
@@ -52,15 +52,17 @@ test('if two clocks differ, both nodes blame the one behind, and neither refuses
 });
 
 test('messages that waited make no clock wrong; a clock that was set back is noticed', () => {
-  const { clock, hear, wrong } = stage('b', 'c');
+  const { clock, clocks, hear, wrong } = stage('b', 'c');
   hear();
-  clock.passMs += secondMs;
-  hear({}, 20 * secondMs);
-  assert.deepEqual(wrong(), []);
-  for (let i = 0; i < 40; i++) {
-    clock.passMs += secondMs;
-    hear({ b: -20 * secondMs });
+  for (const stallMs of [20 * secondMs, 34 * secondMs, 5 * minuteMs]) {
+    clock.passMs += stallMs;
+    // The node reads requests and answers that were sent before it stalled.
+    for (const peer of ['b', 'c']) clocks.note(peer, clock.nowMs() - stallMs);
+    assert.deepEqual([wrong(), clocks.correctionMs], [[], 0]);
+    hear({}, stallMs);
+    assert.deepEqual([wrong(), clocks.correctionMs], [[], 0]);
   }
+  hear({ b: -20 * secondMs });
   assert.deepEqual(wrong(), ['b -20000']);
   clock.passMs += 11 * minuteMs;
   assert.deepEqual(wrong(), [], 'of who is away nothing is said');

@@ -2,15 +2,13 @@
 // retention nor refuse new ones, and operators must learn which clock is wrong.
 //
 // A clock is stored as its distance from this node's monotonic clock, so that a step of the own wall clock is noticed at once.
-// Messages arrive late, never early. So the highest reading counts, until only lower ones have come for longer than a message
-// can wait. That can be many seconds off after a pause or a step, which is too much for the slots of scrapes. They use a second
-// estimate, which goes back only as far as a round trip proves.
+// Messages arrive late, never early. So a reading may always move a peer's clock forward, but back only as far as a round trip proves.
+// Otherwise a member that stalls would read old messages afterwards, take its own clock for ahead, and stop evaluating rules. A clock
+// that was really set back is still found, because every member greets each other one that has not answered it lately.
 import { minuteMs, secondMs } from '../base/index.ts';
 import type { Clock, Log } from '../ports/index.ts';
 import type { NodeName } from './contracts.ts';
 
-/** How long a message may wait before it is read. */
-const delayMsMax = 30 * secondMs;
 /** A clock this far from the others is wrong… */
 const wrongMs = 10 * secondMs;
 /** …until it is nearer than this. */
@@ -21,9 +19,8 @@ const heardMsMax = 10 * minuteMs;
 interface Reading {
   /** The peer's wall clock minus this node's monotonic clock. */
   readonly distanceMs: number;
-  /** When it was read, by this node's monotonic clock. */
-  readonly atMs: number;
-  heardMs: number;
+  /** When the peer was last heard, by this node's monotonic clock. */
+  readonly heardMs: number;
 }
 
 export interface ClockOffset {
@@ -37,8 +34,6 @@ export class Clocks {
   readonly #self: NodeName;
   readonly #clock: Clock;
   readonly #readings = new Map<NodeName, Reading>();
-  /** As `distanceMs` of a reading. */
-  readonly #provedMs = new Map<NodeName, number>();
   readonly #wrong = new Set<NodeName>();
 
   constructor(self: NodeName, clock: Clock) {
@@ -48,16 +43,10 @@ export class Clocks {
 
   /** Notes what a peer's clock showed when it sent a message that is read now. `roundTripMs`: if that is an answer. */
   note(peer: NodeName, sentMs: number, roundTripMs = Infinity): void {
-    const atMs = this.#clock.monotonicMs();
-    const distanceMs = sentMs - atMs;
-    this.#provedMs.set(
-      peer,
-      Math.max(distanceMs, Math.min(this.#provedMs.get(peer) ?? distanceMs, distanceMs + roundTripMs)),
-    );
-    const last = this.#readings.get(peer);
-    const laterMs = last ? last.distanceMs - distanceMs : 0;
-    if (last && laterMs > 0 && laterMs <= delayMsMax && atMs - last.atMs <= delayMsMax) last.heardMs = atMs;
-    else this.#readings.set(peer, { distanceMs, atMs, heardMs: atMs });
+    const heardMs = this.#clock.monotonicMs();
+    const leastMs = sentMs - heardMs;
+    const lastMs = this.#readings.get(peer)?.distanceMs ?? leastMs;
+    this.#readings.set(peer, { distanceMs: Math.max(leastMs, Math.min(lastMs, leastMs + roundTripMs)), heardMs });
   }
 
   /** False until another node was heard: until then this node can't tell whether its clock is right. */
@@ -90,13 +79,15 @@ export class Clocks {
     return middleOf([0, ...this.aheadMs]);
   }
 
+  #latelyHeard(members: ReadonlySet<NodeName>): [NodeName, Reading][] {
+    const nowMs = this.#clock.monotonicMs();
+    return [...this.#readings].filter(([node, { heardMs }]) => members.has(node) && nowMs - heardMs <= heardMsMax);
+  }
+
   /** The own clock's, and those of members that were heard lately. */
   offsets(members: ReadonlySet<NodeName>): ClockOffset[] {
-    const nowMs = this.#clock.monotonicMs();
-    const ownMs = this.#clock.nowMs() - nowMs;
-    const heard = [...this.#readings].filter(
-      ([node, { heardMs }]) => members.has(node) && nowMs - heardMs <= heardMsMax,
-    );
+    const ownMs = this.#clock.nowMs() - this.#clock.monotonicMs();
+    const heard = this.#latelyHeard(members);
     if (heard.length === 0) return [];
     const ahead: [NodeName, number][] = heard.map(([node, { distanceMs }]) => [node, distanceMs - ownMs]);
     ahead.unshift([this.#self, 0]);
@@ -111,8 +102,7 @@ export class Clocks {
   /** How far the own clock is ahead of the median. Undefined unless most members were heard, or two clocks agree on the median. */
   aheadOfMedianMs(members: ReadonlySet<NodeName>): number | undefined {
     const ownMs = this.#clock.nowMs() - this.#clock.monotonicMs();
-    const heard = [...this.#provedMs].filter(([node]) => members.has(node) && (this.silentMs(node) ?? 0) <= heardMsMax);
-    const all = [ownMs, ...heard.map(([, distanceMs]) => distanceMs)];
+    const all = [ownMs, ...this.#latelyHeard(members).map(([, { distanceMs }]) => distanceMs)];
     const middleMs = middleOf(all);
     const agreeing = all.filter((distanceMs) => Math.abs(distanceMs - middleMs) < secondMs);
     return 2 * all.length > members.size || agreeing.length > 1 ? ownMs - middleMs : undefined;
