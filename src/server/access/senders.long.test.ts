@@ -120,6 +120,19 @@ test('a client without tenants may name only default, whether tenants are on or 
   assert.equal((await write(url, 'up', { ...bound, 'x-scope-orgid': 'mimir' })).status, 204);
 });
 
+test('a reader learns that a problem exists, but not which sender is refused', async (t) => {
+  const { url } = await start(t, { 'key-file': key });
+  const reader = bearer(await newToken(url, key, 'on-call', '--role=read'));
+  const ofTenant = bearer(await newToken(url, key, 'shop', '--role=read', '--tenant=shop'));
+  assert.equal((await write(url, 'up', bearer('timbala_revoked'))).status, 511);
+  for (const page of ['problems', 'node']) {
+    const text = await textAt(`${url}/api/v1/status/${page}`, reader);
+    assert.match(text, /"problems":\[\{"level":"warning","what":"1 problem is shown only to admins/);
+    assert.doesNotMatch(text, /writes were refused/);
+  }
+  assert.match(await textAt(`${url}/api/v1/status/problems`, ofTenant), /"problems":\[\]/);
+});
+
 test('max_sample_age limits a client without a credential, unless it is a command or may import by name', async (t) => {
   const file = join(dirname(key), 'limits.yml');
   writeFileSync(file, 'timbala: {limits: {max_sample_age: 30d}}');

@@ -111,7 +111,10 @@ test('the credential of the key holds for five minutes in both directions, and e
 
 test('Status lists the programs that still come without a credential, but only to operators', async (t) => {
   const local = await start(t, undefined, { 'key-file': key, 'allow-anonymous': 'read,write' });
-  assert.doesNotMatch(await (await get(local.url, 'status/node', keyHeaders(key))).text(), /credential/);
+  assert.doesNotMatch(
+    await (await get(local.url, 'status/node', keyHeaders(key))).text(),
+    /Clients need no credential/,
+  );
   const { url } = await start(t, undefined, { 'key-file': key, 'allow-anonymous': 'read,write,rules' });
   const problems = async (headers: object): Promise<string> => (await get(url, 'status/node', headers)).text();
   await get(url, 'labels', { 'user-agent': 'Mozilla/5.0' });

@@ -30,6 +30,7 @@ import { threadFamilies } from '../metrics/thread-metrics.ts';
 import type { QueryPool } from '../query/pool.ts';
 import type { CompactorReports } from '../storage/compactor-reports.ts';
 import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
+import { traceOfHidden } from './hidden-problems.ts';
 import { certificateMetrics, certificateProblems, type CertificateSources } from './certificates.ts';
 import { ClusterProblems, type ProblemReader } from './cluster-problems.ts';
 import { nodeStatusPage } from './node-status.ts';
@@ -198,12 +199,20 @@ export class NodeReporter {
   /** If a thread does not answer, the page shows this as a problem. `tenants`: those whose metrics it may name. */
   async nodeStatus(tenants: Tenants): Promise<NodeStatusPage> {
     const { config, facts, plan, startMs, clock, writeRoom, usage, condition } = this.#sources;
-    const [own, ingester, cluster, ofSeries] = await Promise.all([
-      this.#ownProblems(tenants),
+    const problemsFor = async (seen: Tenants): Promise<Problem[]> => {
+      const [own, ofSeries] = await Promise.all([
+        this.#ownProblems(seen),
+        this.#seriesProblems({ tenants: seen, seesNodes: true }),
+      ]);
+      return [...own.problems, ...ofSeries];
+    };
+    const [shown, all, ingester, cluster] = await Promise.all([
+      problemsFor(tenants),
+      tenants === 'all' ? [] : problemsFor('all'),
       this.#ingesterStatus().catch(reportIfBug),
       condition().member?.status(),
-      this.#seriesProblems({ tenants, seesNodes: true }),
     ]);
+    const listed = [...shown, ...eventProblems(cluster?.events ?? [])];
     const { version, runtimeVersion, hostName, processorsCount } = facts;
     return nodeStatusPage({
       version,
@@ -214,7 +223,7 @@ export class NodeReporter {
       startedMs: startMs,
       nowMs: clock.nowMs(),
       isReady: condition().isReady,
-      problems: bySeverity([...own.problems, ...ofSeries, ...eventProblems(cluster?.events ?? [])]),
+      problems: bySeverity([...listed, ...traceOfHidden(shown, all)]),
       plan,
       residentBytes: usage().residentBytes,
       writeQueueBytes: writeRoom.heldBytes,
