@@ -89,6 +89,8 @@ export class SchedulerWorld {
     this.#every(20 * secondMs, () =>
       this.#submit({ kind: 'slow-rule', tenant: 'a' }, this.#sizeOfHigh(), 4 * secondMs),
     );
+    this.#every(40 * secondMs, () => this.#submit({ kind: 'untried-rule', tenant: 'a' }, 0, 10 * secondMs));
+    this.#every(minuteMs, () => this.#submit({ kind: 'long-rule', tenant: 'b' }, 0, 2 * minuteMs));
     this.#every(30 * secondMs, () => this.#submit({ kind: 'report', tenant: 'flood' }, mib, 200));
     this.#every(secondMs, () => this.#read());
     if (this.#hasFaults) {
@@ -262,6 +264,10 @@ export class SchedulerWorld {
     this.#count(`${job.kind}${isRetry ? ' again' : ''}${job.kind === 'read' && worker > 0 ? ' in a lent worker' : ''}`);
     if (priority === 'low' || priority === 'preemptible' || (job.kind === 'read' && worker > 0))
       assert.deepEqual(others, [], 'steps, rows and reads take only idle workers');
+    if (job.kind === 'long-rule') {
+      const isForClients = this.#state.workers.some(({ id, serves }) => id === worker && serves === 'clients');
+      assert.ok(others.length === 0 && !isForClients, 'a long rule takes an idle worker that clients do not need');
+    } else assert.ok(!others.some((each) => each.job.kind === 'long-rule'), 'no job waits behind a long rule');
     if (!isRetry) this.#checkOvertaking(played);
     if (this.#hasFaults) return;
     if (worker > 0) assert.ok(!others.some((each) => each.job.kind === 'read'), 'a lent worker gets no other job');
@@ -290,6 +296,14 @@ export class SchedulerWorld {
     }
   }
 
+  #isQueued(id: number): boolean {
+    return this.#state.jobs.some((each) => each.id === id && each.stage.name === 'queued');
+  }
+
+  #holdersCountOf(kind: Job['kind']): number {
+    return this.#state.jobs.filter(({ job, stage }) => job.kind === kind && stage.name !== 'queued').length;
+  }
+
   #check(): void {
     const { activeMax, workersMax } = this.#state.limits;
     const all = [...this.#jobs.values()];
@@ -306,7 +320,12 @@ export class SchedulerWorld {
       this.#state.workers.filter(({ serves }) => serves === 'clients').length <= workersMax,
       'workers keep their limit',
     );
-    assert.ok(this.#reservations.normal <= 1 && this.#reservations.high <= 3, 'each kind has one reservation at most');
+    assert.ok(countOf('untried-rule') <= 1, 'a slow rule waits behind one untried rule at most');
+    assert.ok(
+      this.#state.workers.filter(({ serves }) => serves === 'long-rule').length <= Math.max(1, workersMax >> 1),
+      'long rules keep their limit of workers',
+    );
+    assert.ok(this.#reservations.normal <= 1 && this.#reservations.high <= 5, 'each kind has one reservation at most');
     const working = new Set(
       running
         .filter(({ job, worker }) => job.kind !== 'rows' && this.#workers.has(worker || -1))
@@ -317,11 +336,16 @@ export class SchedulerWorld {
     );
     assert.ok(helpers.length <= Math.max(0, workersMax - working.size), 'helpers use only spare processors');
     assert.ok(!helpers.some(({ worker }) => working.has(worker)), 'a helper is recalled when its worker gets a job');
-    for (const { job, worker, isRetry, sinceMs } of all) {
+    for (const { id, job, worker, isRetry, sinceMs } of all) {
       if (worker !== undefined) continue;
       // After the death of the last worker, queries wait for the next.
       if (job.kind === 'query' && !isRetry && this.#nowMs > this.#diedMs + secondMs)
         assert.equal(clientsCount, activeMax, 'no query waits while a slot is free');
+      if (job.kind === 'slow-rule' && this.#isQueued(id) && !isRetry)
+        assert.ok(
+          this.#holdersCountOf(job.kind) >= Math.max(1, activeMax >> 1),
+          'only slow rules keep a slow rule from a slot',
+        );
       // It may queue behind other reads, each of which begins in time and is short.
       if (job.kind === 'read') assert.ok(this.#nowMs - sinceMs <= 4 * secondMs, 'a read waits for memory only briefly');
     }

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
 import { SimClock } from '../../sim/clock.ts';
 import { SimWorld } from '../../sim/world.ts';
 import { TestLog } from '../../test/fixtures/server/node.ts';
-import { minuteMs, onBug, TimbalaError } from '../base/index.ts';
+import { minuteMs, onBug, present, secondMs, TimbalaError } from '../base/index.ts';
+import { sleep } from '../ports/index.ts';
 import type { RuleSample, RuleStorage } from './contracts.ts';
 import { RuleManager } from './manager.ts';
-import { lastingFailures } from './report.ts';
+import { failingRulesOf, lastingFailures, lastingOverruns } from './report.ts';
 import { MemoryStorage } from './unit/memory-storage.ts';
 
 test('settings that a later version has written leave those in force that this one could read last', (t) => {
@@ -85,6 +86,76 @@ test('a rule is a lasting failure from its third failed evaluation on, and until
   );
   follow('vector(1)');
   assert.equal(await failuresAfter(60), '');
+});
+
+/** Owners of one group with one rule, on one storage. `behave` runs before each query of that rule, and may return its error. */
+function ownersOf(
+  t: TestContext,
+  interval: string,
+  count: number,
+  behave: (clock: SimClock) => Promise<Error | undefined>,
+) {
+  const clock = new SimClock(1_700_000_000_000);
+  const storage = new MemoryStorage(minuteMs);
+  const query = storage.query.bind(storage);
+  storage.query = async (queries) => {
+    const error = queries[0]?.text === 'vector(7)' ? await behave(clock) : undefined;
+    return error ? [error] : query(queries);
+  };
+  const areDead = Array.from({ length: count }, () => false);
+  const start = (rank: number): RuleManager => {
+    const duty = async () => ({ rank, areDead: [...areDead] });
+    const manager = new RuleManager(() => ({ storage, clock, log: new TestLog(), duty, notify: async () => 'taken' }));
+    t.after(() => manager.stop());
+    const text = JSON.stringify({ name: 'g', interval, rules: [{ record: 'costly', expr: 'vector(7)' }] });
+    manager.follow([{ name: 'rules/default/n/g', text }], '');
+    return manager;
+  };
+  const pass = async (durationMs: number): Promise<void> => {
+    for (let passedMs = 0; passedMs < durationMs; passedMs += secondMs) await clock.advance(secondMs);
+  };
+  const runnerOf = (manager: RuleManager) => present([...manager.runners.values()][0], 'a runner');
+  const failingCountAt = (manager: RuleManager): number => failingRulesOf(runnerOf(manager), clock.nowMs()).length;
+  return { clock, areDead, start, pass, runnerOf, failingCountAt };
+}
+
+for (const interval of ['15s', '1h']) {
+  test(`a rule that times out at an interval of ${interval} is failing at every moment`, async (t) => {
+    const timeOut = (clock: SimClock): Promise<Error> => sleep(clock, 2 * minuteMs).then(() => new Error('timed out'));
+    const { start, pass, failingCountAt } = ownersOf(t, interval, 1, timeOut);
+    const manager = start(0);
+    await pass((interval === '1h' ? 75 : 5) * minuteMs);
+    for (let i = 0; i < 30; i++) {
+      assert.equal(failingCountAt(manager), 1);
+      await pass(37 * secondMs);
+    }
+  });
+}
+
+test('the failures of an owner that has stood in end when another has evaluated a later slot', async (t) => {
+  let error: Error | undefined = new Error('broken');
+  const { areDead, start, pass, failingCountAt } = ownersOf(t, '15s', 2, async () => error);
+  areDead[0] = true;
+  const standby = start(1);
+  await pass(3 * minuteMs);
+  assert.equal(failingCountAt(standby), 1);
+  areDead[0] = false;
+  start(0);
+  await pass(minuteMs);
+  error = undefined;
+  await pass(15 * minuteMs);
+  assert.equal(failingCountAt(standby), 0);
+});
+
+test('a group that keeps outlasting its interval is named, until it ends in time', async (t) => {
+  let tookMs = 40 * secondMs;
+  const { clock, start, pass, runnerOf } = ownersOf(t, '15s', 1, (own) => sleep(own, tookMs).then(() => undefined));
+  const runner = runnerOf(start(0));
+  await pass(5 * minuteMs);
+  assert.match(lastingOverruns([runner], clock.nowMs()).join(), /"g", which takes 4\d s at an interval of 15 s/);
+  tookMs = 0;
+  await pass(2 * minuteMs);
+  assert.deepEqual(lastingOverruns([runner], clock.nowMs()), []);
 });
 
 test('a failed assertion is reported, and restarts only its group, which misses no slot', async (t) => {

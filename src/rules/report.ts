@@ -1,7 +1,7 @@
 // What a node tells about its groups, in the form of Prometheus's API. A report has bounded room for alerts, which the smallest rules
 // get first. So a flood is cut short, and the alerts of all other rules are listed.
 import type { ShownAlert, ShownGroup, ShownRule } from '../api/index.ts';
-import { secondMs } from '../base/index.ts';
+import { minuteMs, secondMs } from '../base/index.ts';
 import { defaultTenant } from '../model/index.ts';
 import { formatSampleValue } from '../promql/numbers/index.ts';
 import type { Alert } from './alerts.ts';
@@ -110,21 +110,50 @@ export function groupReport(runner: GroupRunner, terms: ReportTerms = {}): Shown
 /** A failure may pass by itself, as while a rollout gives a join two series, or while a member restarts. */
 const failuresCountMin = 3;
 const lastingMsMin = 30 * secondMs;
+/** In a group with a long interval, one failure lasts. */
+const lastingMsMax = 10 * minuteMs;
+
+/**
+ * The rules that keep failing on this node, with their errors. The Status page and the shipped alert both go by this. It has no test of
+ * age: the outcome of a rule that times out is minutes old when it arrives.
+ */
+export function failingRulesOf(
+  { group, evaluator, failures }: GroupRunner,
+  nowMs: number,
+): (readonly [Rule, string])[] {
+  const lastingMs = Math.max(lastingMsMin, (failuresCountMin - 1) * group.intervalMs);
+  if (failures && nowMs - failures.sinceMs >= Math.min(lastingMs, lastingMsMax))
+    return group.rules.map((rule) => [rule, failures.reason]);
+  return group.rules.flatMap((rule) => {
+    const { error = '', slotMs = 0, failingSinceMs = Infinity } = evaluator.outcomeOf(rule) ?? {};
+    return slotMs - failingSinceMs >= lastingMs || nowMs - failingSinceMs >= lastingMsMax
+      ? [[rule, error] as const]
+      : [];
+  });
+}
+
+/** A sentence about the groups that keep missing evaluations on this node, unless their rules fail too. */
+export function lastingOverruns(runners: readonly GroupRunner[], nowMs: number): string[] {
+  const [first, ...others] = runners.filter(
+    (runner) => runner.overrunsCount >= failuresCountMin && failingRulesOf(runner, nowMs).length === 0,
+  );
+  if (!first) return [];
+  const subject =
+    others.length === 0
+      ? 'A group keeps missing evaluations. It is'
+      : `${others.length + 1} groups keep missing evaluations. The first is`;
+  const { group, intervalMs } = first.group;
+  const takenS = Math.ceil((first.last?.durationMs ?? 0) / secondMs);
+  return [`${subject} ${JSON.stringify(group)}, which takes ${takenS} s at an interval of ${intervalMs / secondMs} s.`];
+}
 
 /** A sentence about the rules that keep failing on this node, if there are any. */
 export function lastingFailures(runners: readonly GroupRunner[], nowMs: number): string[] {
-  const failing = runners.flatMap(({ group, evaluator, failures }) => {
-    const lastingMs = Math.max(lastingMsMin, (failuresCountMin - 1) * group.intervalMs);
-    return group.rules.flatMap((rule) => {
-      const { error = '', slotMs = 0, failingSinceMs = slotMs } = evaluator.outcomeOf(rule) ?? {};
-      // The last evaluation of a member that has stood in for another one may be long ago.
-      const isRecent = nowMs - slotMs <= lastingMs + group.queryOffsetMs;
-      const lasts = failures ? nowMs - failures.sinceMs >= lastingMs : isRecent && slotMs - failingSinceMs >= lastingMs;
-      return lasts
-        ? `${JSON.stringify(rule.name)} in the group ${JSON.stringify(group.group)}: ${failures?.reason ?? error}`
-        : [];
-    });
-  });
+  const failing = runners.flatMap((runner) =>
+    failingRulesOf(runner, nowMs).map(
+      ([{ name }, error]) => `${JSON.stringify(name)} in the group ${JSON.stringify(runner.group.group)}: ${error}`,
+    ),
+  );
   const [first, ...others] = failing;
   const subject =
     others.length === 0 ? 'A rule keeps failing. It is' : `${failing.length} rules keep failing. The first is`;

@@ -68,6 +68,8 @@ export class GroupRunner {
   /** Since the start of the node. */
   readonly counts = { slots: 0, takenOver: 0, failed: 0, missed: 0 };
   last: OwnEvaluation | undefined;
+  /** How many of its latest evaluations have outlasted the interval, as long as no other owner has taken over. */
+  overrunsCount = 0;
   /** Undefined if the last step has succeeded. */
   failures: StepFailures | undefined;
   readonly #ports: RulePorts;
@@ -194,6 +196,7 @@ export class GroupRunner {
     const nowMs = this.#ports.clock.nowMs();
     this.#forgetFuture(nowMs);
     if (!duty) {
+      this.#leaveToOthers(Infinity);
       this.#position = unknownPosition;
       this.#heartbeat.health = unproven;
       return slots.slotAt(nowMs) + slots.intervalMs;
@@ -213,6 +216,12 @@ export class GroupRunner {
       case 'catch-up':
         return (await this.#catchUp.step(group, turn)) === 'idle' ? turn.nextTurnMs : nowMs;
     }
+  }
+
+  /** The troubles of this node's evaluations are over once a later slot is stored. They have no other end but a success. */
+  #leaveToOthers(storedMs: number): void {
+    this.evaluator.endFailuresBefore(storedMs);
+    if (this.last && this.last.slotMs < storedMs) this.overrunsCount = 0;
   }
 
   /** After the wall clock was set back, the group must not wait for the time that it showed before. */
@@ -240,6 +249,7 @@ export class GroupRunner {
     if (this.#heartbeat.wasStepPaused()) return 'wait';
     this.#learnFrom(group, turn, progress);
     const storedMs = newestStoredIn(progress) ?? this.#position.slotMs;
+    this.#leaveToOthers(newestStoredIn(progress) ?? -Infinity);
     if (storedMs !== undefined) await this.evaluator.handOver(group, this.#termsOf(group, storedMs));
     const view = { progress, storedMs, last: this.last };
     const choice = chooseSlot(turn, view);
@@ -314,6 +324,7 @@ export class GroupRunner {
     if (phase === 'hold') return this.#advance('held', slotMs);
     this.#advance('handled', slotMs);
     this.#heartbeat.usualMs = this.last.durationMs;
+    this.overrunsCount = this.last.durationMs > group.intervalMs ? this.overrunsCount + 1 : 0;
     this.counts.slots++;
     if (turn.rank > 0) this.counts.takenOver++;
   }

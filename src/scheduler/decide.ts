@@ -133,7 +133,7 @@ function fillSlots(draft: DecisionDraft, queue: JobQueue): void {
   const { state, facts, actions } = draft;
   for (let waiting = waitingIn(state.jobs, queue); waiting.length > 0; waiting = waitingIn(state.jobs, queue)) {
     const holders = state.jobs.filter(({ slots }) => slots.includes(queue));
-    if (holders.length >= queue.concurrency(state.limits.activeMax)) return;
+    if (holders.length >= queue.concurrency(state.limits)) return;
     const next = nextOf(waiting, holders);
     const { retry, priority } = policyOf(next.job);
     state.jobs = afterServing(state.jobs, next, queue);

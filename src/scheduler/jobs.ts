@@ -8,7 +8,11 @@ export const queryStuckMs = 30 * secondMs;
 export const queriesWaitingMax = 1000;
 
 export type WorkerId = number;
-export type RuleKind = 'quick-rule' | 'slow-rule';
+/**
+ * A worker finishes one job before it begins the next, so rules are kept apart by the time that they take. An *untried* rule is not quick,
+ * and has not shown yet whether it is slow or long.
+ */
+export type RuleKind = 'quick-rule' | 'untried-rule' | 'slow-rule' | 'long-rule';
 
 export type Job =
   /** A client's query. Without a login, its address stands for the user. Queries without a dashboard are one group of their user. */
@@ -34,8 +38,8 @@ export type MemoryLimit = 'share' | 'free' | 'reserved';
 
 /** A job needs one of its slots to go on. Kinds that name the same object share its slots. */
 export interface JobQueue {
-  /** The number of slots, from the node's limit for queries of clients. */
-  readonly concurrency: (activeMax: number) => number;
+  /** The number of slots, from the node's limits for queries of clients. */
+  readonly concurrency: (limits: { readonly activeMax: number; readonly workersMax: number }) => number;
   /** A job is refused if so many wait already, or if it has waited this long. */
   readonly lengthMax: number;
   readonly waitMsMax: number;
@@ -76,24 +80,25 @@ const unbounded = (concurrency: JobQueue['concurrency']): JobQueue => ({
   lengthMax: Infinity,
   waitMsMax: Infinity,
 });
-const half = (activeMax: number): number => Math.max(1, activeMax >> 1);
+const half = (count: number): number => Math.max(1, count >> 1);
 const one = (): number => 1;
-const ofClients = bounded((activeMax) => activeMax);
+const ofClients = bounded(({ activeMax }) => activeMax);
+
+const ofRules = (concurrency: JobQueue['concurrency']) =>
+  ({
+    priority: 'high',
+    queue: unbounded(concurrency),
+    memory: { use: 'rule', first: 'free', further: 'free' },
+    retry: { queue: unbounded(one), waitMsMax: 5 * secondMs, waitsFrom: 'out-of-memory', queuesAgain: true },
+  }) as const;
 
 /** Rules and reads wait for memory only briefly, because the query that holds it may itself wait for another member. */
 export const jobPolicies = {
-  'quick-rule': {
-    priority: 'high',
-    queue: unbounded(half),
-    memory: { use: 'rule', first: 'free', further: 'free' },
-    retry: { queue: unbounded(one), waitMsMax: 5 * secondMs, waitsFrom: 'out-of-memory', queuesAgain: true },
-  },
-  'slow-rule': {
-    priority: 'high',
-    queue: unbounded(half),
-    memory: { use: 'rule', first: 'free', further: 'free' },
-    retry: { queue: unbounded(one), waitMsMax: 5 * secondMs, waitsFrom: 'out-of-memory', queuesAgain: true },
-  },
+  'quick-rule': ofRules(({ activeMax }) => half(activeMax)),
+  'untried-rule': ofRules(one),
+  'slow-rule': ofRules(({ activeMax }) => half(activeMax)),
+  // Each takes a worker for itself.
+  'long-rule': ofRules(({ workersMax }) => half(workersMax)),
   read: {
     priority: 'high',
     memory: { use: 'read', first: 'free', further: 'share' },

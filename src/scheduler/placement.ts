@@ -1,6 +1,6 @@
 // In which worker a job runs, once it has its slot.
 import { mib, secondMs } from '../base/index.ts';
-import type { Job, RuleKind, WorkerId } from './jobs.ts';
+import type { Job, WorkerId } from './jobs.ts';
 import { type DecisionDraft, runningIn, type ScheduledJob, type SchedulerState, type WorkerState } from './state.ts';
 import {
   busyMsMax,
@@ -37,12 +37,15 @@ export function placementOf(draft: DecisionDraft, { job, stage, outOfMemoryMs }:
       // A large query moves to the first worker, because the C allocator keeps freed buffers for the thread that has used them.
       return (isRetry && shareBytesMax < queryBytesMax ? first : noteDelay(state, leastBusy(state))) ?? 'refused';
     }
+    case 'long-rule':
+      return first ? placementOfLongRule(draft) : 'refused';
     case 'quick-rule':
+    case 'untried-rule':
     case 'slow-rule': {
       const usual = leastBusy(state);
       const isFirstTry = stage.name !== 'worker';
       if (isFirstTry) noteDelay(state, usual);
-      return usual ? placementOfRule(draft, job.kind, usual) : 'refused';
+      return usual ? placementOfRule(draft, job.kind === 'quick-rule' ? job.kind : 'slow-rule', usual) : 'refused';
     }
     case 'read': {
       const mayBorrow = first && !isRetry && job.replicaBusyMs >= heavyReplicaMs;
@@ -82,7 +85,7 @@ function requestSpares(draft: DecisionDraft, owner: WorkerId, wantedCount: numbe
  * A worker finishes one job before it begins the next. So if other kinds keep `usual` busy, a rule briefly waits for it to become idle,
  * then starts a worker for its own kind, and waits for that to open. If that is late too, the rule takes the first of both to respond.
  */
-function placementOfRule(draft: DecisionDraft, kind: RuleKind, usual: WorkerState): JobPlacement {
+function placementOfRule(draft: DecisionDraft, kind: 'quick-rule' | 'slow-rule', usual: WorkerState): JobPlacement {
   const { state, event, facts, actions } = draft;
   const ownWorker = (): WorkerState | undefined => state.workers.find(({ serves }) => serves === kind);
   const hasOtherKinds = runningIn(state, usual.id).some((each) => makesBusy(each) && each.job.kind !== kind);
@@ -106,6 +109,18 @@ function placementOfRule(draft: DecisionDraft, kind: RuleKind, usual: WorkerStat
   if (!usual.isPinged) actions.push({ kind: 'ping', worker: usual.id });
   usual.isPinged = true;
   return { waitUntilMs: Infinity };
+}
+
+/**
+ * A long rule shares no worker, however small the node is. Otherwise one rule that runs into its timeout would hold up another team's
+ * alert, or all dashboards, for two minutes at each evaluation.
+ */
+function placementOfLongRule(draft: DecisionDraft): JobPlacement {
+  const { state } = draft;
+  const idleWorker = (): WorkerState | undefined =>
+    state.workers.find((worker) => worker.serves === 'long-rule' && isIdle(state, worker));
+  if (!idleWorker()) startWorker(draft, 'long-rule');
+  return idleWorker() ?? 'refused';
 }
 
 /** The processors for queries that no busy or lent worker needs. Workers for rules need one too. */

@@ -23,6 +23,16 @@ const bugs = {
     'count < 2 && levels[count]?.(each) === names[count]',
   ],
   'rules without a worker of their own': ['scheduler/placement.ts', 'isContended && canAfford', 'false'],
+  'long rules in the workers of clients': [
+    'scheduler/placement.ts',
+    "first ? placementOfLongRule(draft) : 'refused'",
+    "leastBusy(state) ?? 'refused'",
+  ],
+  'long rules in the slots of slow ones': [
+    'scheduler/jobs.ts',
+    'jobPolicies[kind]',
+    "jobPolicies[kind === 'long-rule' ? 'slow-rule' : kind]",
+  ],
   'a wait for memory without a limit': ['scheduler/decide.ts', 'facts.nowMs >= stage.untilMs', 'false'],
   'helpers that are never recalled': ['scheduler/decide.ts', 'helpers.length === 0', 'true'],
 } as const;
@@ -67,7 +77,9 @@ test('the invariants hold while workers die and hang, and the jobs take every wa
     'steps',
     'rows',
     'report',
+    'untried-rule',
     'slow-rule',
+    'long-rule',
   ];
   const outcomes = ['died', 'kill', 'ping', 'end', 'recall', 'cancelled', 'timeout', 'no-worker', 'out-of-memory'];
   assert.deepEqual(

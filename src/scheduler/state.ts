@@ -38,8 +38,8 @@ export interface ScheduledJob {
 
 export interface WorkerState {
   readonly id: WorkerId;
-  /** A worker for rules gets only its kind of rule. One for clients gets every kind. */
-  readonly serves: 'clients' | RuleKind;
+  /** A worker for rules gets only its kind, and untried rules count as slow. One for clients gets every kind but long rules. */
+  readonly serves: 'clients' | Exclude<RuleKind, 'untried-rule'>;
   readonly startedMs: number;
   /** It has responded once. Before that it waits for the list of data files, which a flush may delay for minutes. */
   isOpen: boolean;

@@ -61,7 +61,7 @@ function rulesOver({ storage, clock }: World, bytesMax = 64 * mib) {
   });
   return async (texts: readonly string[], tenants: Tenants, isUnited: boolean) => {
     const queries = texts.map((text) => ({ text, timeMs: clock.nowMs(), isRepeated: true }));
-    const patienceMs = isUnited ? minuteMs : undefined;
+    const cpuPatienceMs = isUnited ? minuteMs : undefined;
     const results = await clock.runUntil(
       calls.evaluate({
         id: 1,
@@ -70,7 +70,7 @@ function rulesOver({ storage, clock }: World, bytesMax = 64 * mib) {
         memoryLimit: 'free',
         subqueryStepMs: minuteMs,
         queries,
-        patienceMs,
+        cpuPatienceMs,
       }),
     );
     assert.equal(memory.heldBytes, 0);

@@ -246,8 +246,8 @@ export const alertCases: Readonly<Record<string, AlertCase>> = {
   },
   TimbalaRulesFail: {
     labels: { rule_namespace: 'n', rule_group: 'g' },
-    bad: { 'timbala_rule_evaluation_failures_total{rule_namespace="n",rule_group="g"}': '0+1x30' },
-    good: { 'timbala_rule_evaluation_failures_total{rule_namespace="n",rule_group="g"}': '5' },
+    bad: { 'timbala_rule_group_failing_rules{rule_namespace="n",rule_group="g"}': '1' },
+    good: { 'timbala_rule_group_failing_rules{rule_namespace="n",rule_group="g"}': '0' },
   },
   TimbalaRulesMissed: {
     labels: { rule_namespace: 'n', rule_group: 'g' },

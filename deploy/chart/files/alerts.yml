@@ -388,7 +388,7 @@ groups:
   - name: timbala-rules
     rules:
       - alert: TimbalaRulesFail
-        expr: max by (tenant, rule_namespace, rule_group) (rate(timbala_rule_evaluation_failures_total[10m]) > 0)
+        expr: max by (tenant, rule_namespace, rule_group) (timbala_rule_group_failing_rules > 0)
         for: 15m
         labels:
           severity: warning

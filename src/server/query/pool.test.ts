@@ -142,21 +142,21 @@ test('rules do not wait for a worker of their own that a long flush keeps from o
   assert.deepEqual(await evaluatedWithin(1), [2, 1]);
 });
 
-test('on a small node too, a slow rule holds up no quick one', async () => {
-  const { pool, workers, clock } = newPool(planMemory(gib, 2, true));
-  void pool.evaluate([{ text: 'heavy', timeMs: 0 }], 'shop');
-  await settle();
-  const quick = pool.evaluate([{ text: '1', timeMs: 0 }], 'search');
-  await clock.advance(longMs);
-  assert.deepEqual(await quick, [{ error: '1' }]);
-  assert.deepEqual(
-    workers.all.map(({ heavyCount, rulesCount }) => [heavyCount, rulesCount]),
-    [
-      [1, 0],
-      [0, 1],
-    ],
-  );
-});
+for (const memoryBytes of [gib / 2, gib, 4 * gib]) {
+  test(`with ${memoryBytes / gib} GiB, rules that run until their timeout hold up no other rule and no query`, async () => {
+    const { pool, workers } = newPool(planMemory(memoryBytes, 2, true));
+    for (let i = 0; i < 12; i++) void pool.evaluate([{ text: `heavy ${i}`, timeMs: 0 }], 'shop');
+    while (!workers.all.some(({ heavyCount }) => heavyCount > 0)) await settle();
+    assert.deepEqual(await pool.evaluate([{ text: 'three seconds', timeMs: 0 }], 'shop'), [{ error: 'done' }]);
+    assert.deepEqual(await pool.evaluate([{ text: '1', timeMs: 0 }], 'search'), [{ error: '1' }]);
+    void pool.answer(request(), 'query');
+    await settle();
+    assert.deepEqual(
+      workers.all.map(({ heavyCount, calls }) => `${heavyCount} long rules, ${calls.length} queries`),
+      ['0 long rules, 1 queries', '1 long rules, 0 queries'],
+    );
+  });
+}
 
 test('short queries and a rule at the same time start no further worker', async () => {
   const { pool, workers, clock } = newPool();

@@ -2,10 +2,10 @@
 import { hashText, secondMs } from '../../base/index.ts';
 import { groupDocumentName } from '../../documents/index.ts';
 import { defaultTenant } from '../../model/index.ts';
-import { type AlertQueue, groupLabelNames, type GroupRunner } from '../../rules/index.ts';
+import { type AlertQueue, failingRulesOf, groupLabelNames, type GroupRunner } from '../../rules/index.ts';
 import { familiesOf, type MetricFamily, type MetricRow } from '../ground/metric-registry.ts';
 
-const ofGroups: readonly MetricRow<GroupRunner>[] = [
+const ofGroups = (nowMs: number): readonly MetricRow<GroupRunner>[] => [
   ['timbala_rule_evaluations_total', 'Evaluations of rules.', ({ evaluator }) => evaluator.counts.evaluations],
   [
     'timbala_rule_evaluation_failures_total',
@@ -32,6 +32,11 @@ const ofGroups: readonly MetricRow<GroupRunner>[] = [
     'timbala_rule_slots_missed_total',
     'Evaluation times that were skipped because they were too far in the past.',
     ({ counts }) => counts.missed,
+  ],
+  [
+    'timbala_rule_group_failing_rules',
+    'Rules of the group that keep failing on this node.',
+    (runner) => failingRulesOf(runner, nowMs).length,
   ],
   [
     'timbala_rule_group_interval_seconds',
@@ -67,8 +72,12 @@ const groupLabels = ({ group }: GroupRunner): string[] =>
     ? [groupLabelNames.namespace, group.namespace, groupLabelNames.group, group.group]
     : ['tenant', group.tenant, groupLabelNames.group, hashText(groupDocumentName(group)).slice(0, 16)];
 
-export const ruleFamilies = (runners: readonly GroupRunner[], queues: readonly AlertQueue[]): MetricFamily[] => [
-  ...familiesOf(ofGroups, runners, groupLabels),
+export const ruleFamilies = (
+  runners: readonly GroupRunner[],
+  queues: readonly AlertQueue[],
+  nowMs: number,
+): MetricFamily[] => [
+  ...familiesOf(ofGroups(nowMs), runners, groupLabels),
   // Two entries of the file may name one address.
   ...familiesOf(ofAlertmanagers, [...new Map(queues.map((queue) => [queue.url, queue])).values()], ({ url }) => [
     'alertmanager',

@@ -58,6 +58,8 @@ export type RulesHandlers = {
   readonly troubles: (tenants: Tenants) => string[];
   /** The same for rules that leave out series of deltas. */
   readonly ignoredDeltas: (tenants: Tenants) => string[];
+  /** A sentence about the groups that keep missing evaluations, if there are any. */
+  readonly overruns: (tenants: Tenants) => string[];
   readonly delivery: (tenants: Tenants) => AlertDelivery;
   /** Whether these tenants have a group for which no query offset is set. */
   readonly usesUsualOffset: (tenants: Tenants) => boolean;
