@@ -128,6 +128,15 @@ export class ModelPieces implements PieceStore {
     };
   }
 
+  /** A piece from outside the cluster, as it is after its check. */
+  fromOutside(samples: readonly Sample[]): CheckedPiece {
+    const host = this.#host;
+    const partitions = Uint32Array.from(new Set(samples.map(({ series }) => host.disk.partitionOf(series))));
+    const piece = { directories: [], partitions, samplesCount: samples.length };
+    this.#checked.set(piece, { samples: [...samples], appliedIds: new Set(host.settledDeletes()) });
+    return piece;
+  }
+
   #samplesOf(file: Uint8Array): Sample[] {
     const encoded = file.subarray(4);
     if (new DataView(file.buffer).getUint32(0) !== crc32(encoded) && !this.#host.bugs.trustsPieces) {

@@ -44,6 +44,7 @@ import {
   refusedButHeard,
   wipedAndJoinedUninformed,
 } from './operator-cases.ts';
+import { killedBetweenCommits } from './restore-cases.ts';
 import type { Plant } from './process.ts';
 import type { Case } from './stage.ts';
 import { deletedAfterMove, deletedBeforeCluster } from './takeover-cases.ts';
@@ -199,6 +200,7 @@ export const mutants: Readonly<Record<string, Mutant>> = {
     decisions: { comparedLimitMs: (horizonMs) => horizonMs },
   },
   'a piece that brings deleted samples back': { case: deletedWhileFilled, store: { numbersPiecesAtCommit: true } },
+  'a restored piece without a mark': { case: killedBetweenCommits, decisions: { marksOutsidePieces: () => false } },
   'a part sent with what a delete hides': { case: deletedBeforeFill, store: { sendsHiddenSamples: true } },
   'a piece that nobody checks': { case: filledFromDamagedDisks, store: { trustsPieces: true } },
   'a damaged page that is copied on': { case: filledFromDamagedDisks, store: { sealsDamagedPages: true } },

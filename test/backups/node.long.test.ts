@@ -5,10 +5,12 @@ import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { SimDisk } from '../../sim/disk.ts';
 import { scratch } from '../fixtures/backup/origin.ts';
-import { dayMs, errorMessage, hourMs } from '../../src/base/index.ts';
+import { RunningStore } from '../../src/backup/index.ts';
+import { dayMs, errorMessage, hourMs, receivedCode, TimbalaError } from '../../src/base/index.ts';
 import { parseBackupCommand } from '../../src/cli/backup-arguments.ts';
 import { runBackupCommand } from '../../src/cli/backup-commands.ts';
 import { connectRunning } from '../../src/client/index.ts';
+import { protocol, protocolHeader } from '../../src/model/index.ts';
 import { openObjectStore, SystemClock, SystemRandom } from '../../src/node/index.ts';
 import { TestCluster } from '../fixtures/server/cluster.ts';
 import { oneSample, postWrite, startTestNode, type TestNode, until, writeBody } from '../fixtures/server/node.ts';
@@ -23,7 +25,9 @@ const newPlace = (): string => join(root, `place-${++placesCount}`);
 const sampleMs = Math.floor(Date.now() / dayMs) * dayMs - 3 * dayMs + 20 * hourMs;
 
 /** Returns what the command has printed. A failure comes first. */
-async function timbala(...words: string[]): Promise<string> {
+const timbala = (...words: string[]): Promise<string> => timbalaThrough(connectRunning, words);
+
+async function timbalaThrough(connect: typeof connectRunning, words: readonly string[]): Promise<string> {
   const command = parseBackupCommand(words, {});
   assert.ok(command.kind === 'backups');
   let said = '';
@@ -31,7 +35,7 @@ async function timbala(...words: string[]): Promise<string> {
   const ports = { clock, random, isTerminal: false, print: say, tell: say, openObjects: openObjectStore };
   return runBackupCommand(command, {
     ...ports,
-    connect: (address) => connectRunning(address, clock, random),
+    connect: (address) => connect(address, clock, random),
     openScratch: async () => scratch(),
   }).then(
     () => said,
@@ -92,6 +96,42 @@ test('a single node remembers its deletes, also after a restart', async (t) => {
   assert.doesNotMatch(await restore(again, both), asks);
   assert.equal(await valueAt(again), '10');
 });
+
+for (const call of ['sift', 'commit']) {
+  test(`a delete before the call ${call} stops a restore, although the node has forgotten its tombstone`, async (t) => {
+    const old = await start(t);
+    const node = await start(t);
+    const place = newPlace();
+    await write(old, 7);
+    await backUp(old, place);
+    let isDeleted = false;
+    const send = async (message: Uint8Array): Promise<Uint8Array> => {
+      if (!isDeleted && Buffer.from(message).includes(`"kind":"${call}"`)) {
+        isDeleted = true;
+        for (const path of ['delete_series?match[]=meter', 'clean_tombstones'])
+          assert.ok((await fetch(`${node.url}/api/v1/admin/tsdb/${path}`, { method: 'POST' })).ok);
+        await until(async () => {
+          await fetch(`${node.url}/internal/compact`, { method: 'POST' });
+          return /^timbala_tombstones 0$/m.test(await (await fetch(`${node.url}/metrics`)).text());
+        }, 'the tombstone is gone');
+      }
+      const headers = { 'content-type': 'application/octet-stream', [protocolHeader]: `${protocol.own}` };
+      const answer = await fetch(`${node.url}/api/v1/admin/restore`, {
+        method: 'POST',
+        headers,
+        body: message.slice(),
+      });
+      if (answer.ok) return answer.bytes();
+      const text = await answer.text();
+      throw new TimbalaError(receivedCode(/[A-Z]+(?:_[A-Z]+)+/.exec(text)?.[0] ?? ''), text);
+    };
+    const connect: typeof connectRunning = (address, clock, random) =>
+      new RunningStore({ place: address, send, clock, random });
+    const said = await timbalaThrough(connect, ['restore', `--from=${place}`, `--http-addr=${node.url}`]);
+    assert.match(said, /^RESTORE_DELETES_CHANGED/);
+    assert.equal(await valueAt(node), undefined);
+  });
+}
 
 test('a restore of an older backup into an empty node names the deletes since, and --deleted decides', async (t) => {
   const { both, older } = await corrected(t);

@@ -1,6 +1,7 @@
 // The jobs that runners have on this node. Each has a piece in the share worker, and steps that run once however often they are asked for.
 import { jobIdleMsMax } from '../../backup/index.ts';
 import { errorMessage, isInterruption, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
+import type { CommittedPiece } from '../../cluster/index.ts';
 import type { Clock, Log, Timer } from '../../ports/index.ts';
 import type { PieceWorker } from '../cluster/piece-worker.ts';
 import type { ShareMethods } from './share-protocol.ts';
@@ -15,6 +16,8 @@ const firstPieceId = 500_000_000_000;
 export class ShareJob {
   readonly pieceId: number;
   expiry: Timer | undefined;
+  /** Set on a member, once it has committed the piece. */
+  committed: CommittedPiece | undefined;
   readonly #clock: Clock;
   readonly #steps = new Map<string, Promise<unknown>>();
 
@@ -65,6 +68,7 @@ export class ShareJobs {
   get(id: string): ShareJob {
     const job = this.#jobs.get(id);
     if (!job) throw new TimbalaError('SPAN_LOST', 'the node has restarted, or has waited too long for the next call');
+    job.committed?.touch();
     job.expiry?.cancel();
     job.expiry = this.#clock.setTimer(jobIdleMsMax, () => void this.release(id));
     return job;
@@ -76,8 +80,8 @@ export class ShareJobs {
     await this.#worker.use(() => use(id).finally(() => this.#worker.peer().call('release', { id })));
   }
 
-  /** Never rejects. */
-  async release(id: string): Promise<void> {
+  /** `isCommitted`: as in the call `release`. Never rejects. */
+  async release(id: string, isCommitted = false): Promise<void> {
     const job = this.#jobs.get(id);
     if (!job) return;
     this.#jobs.delete(id);
@@ -86,6 +90,7 @@ export class ShareJobs {
     const ended = (name: string): Promise<unknown> | undefined => job.resultOf(name)?.catch(reportIfBug);
     try {
       await ended('commit');
+      job.committed?.end(isCommitted);
       await remove();
       // A step that was still waiting for a flush has made its piece since.
       if ((await ended('make')) !== undefined) await remove();

@@ -1,5 +1,8 @@
-// The compactor worker, which alone writes MANIFEST, at a low priority. With a channel `pool`, writers write parts for
-// it. With a channel `replica`, it also serves the cluster's protocols.
+// The compactor worker, which alone writes MANIFEST. With a channel `pool`, writers write parts for it. With a channel `replica`, it also
+// serves the cluster's protocols.
+//
+// It keeps the priority of writes, because they wait for it: it commits every flush, and writes it too on a node without writers. A thread
+// cannot raise its priority again, so the merges that it runs itself have that priority too.
 import { writtenNamesIn } from '../../documents/index.ts';
 import { present, RpcPeer } from '../../base/index.ts';
 import { serveReplicaCompactor } from '../../distributed/index.ts';
@@ -10,7 +13,6 @@ import { ReaderConnections } from './readers.ts';
 import { type RoleContext, type StorageStart, storagePorts } from '../ground/role.ts';
 
 export async function startCompactorRole(role: RoleContext): Promise<void> {
-  role.ports.lowerThreadPriority(10);
   const start = role.start as StorageStart;
   const { pool, replica } = role.channels;
   const ports = storagePorts(role.ports, start);
@@ -47,7 +49,8 @@ export async function startCompactorRole(role: RoleContext): Promise<void> {
     giveUpStore: ({ store, members }) => compactor.moves.giveUp(store, members),
     snapshot: () => compactor.snapshot(),
     tombstoneSeq: (deleteIds) => compactor.pieces.tombstoneSeq(deleteIds),
-    commitRestored: ({ directories, dayStartMs }) => compactor.commitRestored(directories, dayStartMs),
+    commitRestored: ({ directories, dayStartMs, tombstoneSeq }) =>
+      compactor.commitRestored(directories, dayStartMs, tombstoneSeq),
     awaitRoom: (restoredFromMs) => compactor.awaitRoom(restoredFromMs),
     unreadable: ({ isConfirmed }) => compactor.unreadable(isConfirmed),
     endRestore: (terms) => compactor.endRestore(terms),

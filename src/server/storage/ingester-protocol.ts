@@ -106,6 +106,7 @@ export type CompactorHandlers = {
   readonly commitRestored: (argument: {
     readonly directories: readonly string[];
     readonly dayStartMs: number;
+    readonly tombstoneSeq?: number;
   }) => Promise<void>;
   /** This and the next three: see Compactor. */
   readonly awaitRoom: (restoredFromMs: number) => Promise<void>;
