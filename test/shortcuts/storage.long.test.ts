@@ -61,7 +61,6 @@ function rulesOver({ storage, clock }: World, bytesMax = 64 * mib) {
   });
   return async (texts: readonly string[], tenants: Tenants, isUnited: boolean) => {
     const queries = texts.map((text) => ({ text, timeMs: clock.nowMs(), isRepeated: true }));
-    const cpuPatienceMs = isUnited ? minuteMs : undefined;
     const results = await clock.runUntil(
       calls.evaluate({
         id: 1,
@@ -70,7 +69,7 @@ function rulesOver({ storage, clock }: World, bytesMax = 64 * mib) {
         memoryLimit: 'free',
         subqueryStepMs: minuteMs,
         queries,
-        cpuPatienceMs,
+        areQuick: isUnited,
       }),
     );
     assert.equal(memory.heldBytes, 0);

@@ -40,13 +40,9 @@ test('a slow rule is long once it outlasts its interval', () => {
   assert.deepEqual(kindsOf(minuteMs, [20, 20], [20, 20]), ['quick untried long', 'slow']);
 });
 
-test('a busy machine makes no rule slow, and a pause does so for one run', () => {
-  assert.deepEqual(kindsOf(minuteMs, [1, 8], [1, 12], [1, 1], [1, 1]), [
-    'quick',
-    'quick untried long',
-    'slow',
-    'quick',
-  ]);
+test('a busy machine makes no rule slow or long, and a pause does so only for a run or two', () => {
+  assert.deepEqual(kindsOf(10 * secondMs, [1, 8], [4, 20], [4, 20]), ['quick', 'quick untried', 'slow']);
+  assert.deepEqual(kindsOf(minuteMs, [1, 12], [1, 1], [1, 1]), ['quick untried', 'slow', 'quick']);
 });
 
 test('quick queries go together up to the first that is not, and only for its tenant', () => {

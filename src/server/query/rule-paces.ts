@@ -9,27 +9,28 @@ import { queryTimeoutMs, type RuleKind } from '../../scheduler/index.ts';
 import type { RulePatience, RuleTimes } from './protocol.ts';
 import type { TypedQuery } from './typed-query.ts';
 
-/** It counts CPU time, so that a busy or paused machine makes no rule slow. */
-const quickCpuMsMax = 2 * secondMs;
-/** A query that waits for the disk keeps its worker too. */
-const briefMsMax = 10 * secondMs;
-/** No rule waits for longer behind another, whatever the interval of that one is. */
-const slowMsMax = 30 * secondMs;
+/** Limits count CPU time, so that a busy machine changes no kind. Wider ones count the clock, because a query may wait for the disk. */
+const quick = { cpuPatienceMs: 2 * secondMs, patienceMs: 10 * secondMs };
+const untried = { cpuPatienceMs: 10 * secondMs, patienceMs: 30 * secondMs };
 /** An expression returns to a quicker kind only well within its limits, because each run that is given up is wasted. */
 const returnFraction = 0.75;
 const expressionsCountMax = 10_000;
 
 const keyOf = (tenant: string, { text, until }: TypedQuery): string => hashText(`${tenant} ${Boolean(until)} ${text}`);
 
-/** After this time a run is long. */
-const slowMsOf = ({ intervalMs = Infinity }: TypedQuery): number =>
-  Math.max(briefMsMax, Math.min(slowMsMax, intervalMs));
+/** A slow rule ends within its interval. Whatever that is, it keeps a shared worker no longer than an untried one may. */
+const slowOf = ({ intervalMs = Infinity }: TypedQuery): typeof untried => ({
+  ...untried,
+  cpuPatienceMs: Math.max(untried.cpuPatienceMs, intervalMs),
+});
 
 export function patienceOf(kind: RuleKind, query: TypedQuery): RulePatience {
-  if (kind === 'quick-rule') return { patienceMs: briefMsMax, cpuPatienceMs: quickCpuMsMax };
-  if (kind === 'long-rule') return {};
-  return { patienceMs: kind === 'untried-rule' ? briefMsMax : slowMsOf(query) };
+  const byKind = { 'quick-rule': quick, 'untried-rule': untried, 'slow-rule': slowOf(query), 'long-rule': {} };
+  return byKind[kind];
 }
+
+const isWellWithin = ({ cpuMs, durationMs }: RuleTimes, { cpuPatienceMs, patienceMs }: typeof quick): boolean =>
+  cpuMs < returnFraction * cpuPatienceMs && durationMs < returnFraction * patienceMs;
 
 export class RulePaces {
   /** Quick expressions have no entry. */
@@ -49,11 +50,11 @@ export class RulePaces {
   }
 
   /** For a run that was not quick, and has ended with a result or an error. */
-  noteFinished(tenant: string, query: TypedQuery, kind: RuleKind, { cpuMs, durationMs }: RuleTimes): void {
+  noteFinished(tenant: string, query: TypedQuery, kind: RuleKind, times: RuleTimes): void {
     const key = keyOf(tenant, query);
-    // In a shared worker, the duration includes other jobs. A run there that was not given up is therefore long only by its timeout.
-    const longMs = kind === 'long-rule' ? returnFraction * slowMsOf(query) : queryTimeoutMs;
-    if (cpuMs < returnFraction * quickCpuMsMax && durationMs < returnFraction * briefMsMax) this.#kinds.delete(key);
-    else this.#kinds.set(key, durationMs < longMs ? 'slow-rule' : 'long-rule');
+    // In a shared worker, the times include other jobs. A run there that was not given up is therefore long only by its timeout.
+    const isLong = kind === 'long-rule' ? !isWellWithin(times, slowOf(query)) : times.durationMs >= queryTimeoutMs;
+    if (isWellWithin(times, quick)) this.#kinds.delete(key);
+    else this.#kinds.set(key, isLong ? 'long-rule' : 'slow-rule');
   }
 }

@@ -130,7 +130,7 @@ export class TypedCalls {
 
   /** Undefined if all queries read alone. Slow ones always do, because a wasted attempt could take minutes. */
   async #openBatch(call: TypedCall): Promise<Batch | undefined> {
-    const united = (call.cpuPatienceMs === undefined ? [] : call.queries).flatMap((query) => {
+    const united = (call.areQuick ? call.queries : []).flatMap((query) => {
       const prepared = this.#prepare(call, query);
       const reach = prepared && reachOf(prepared, query.timeMs);
       return prepared && reach ? { query, prepared, reach } : [];
