@@ -1,10 +1,10 @@
-// O5 to O7: what it costs to forward pushed samples, and how many one node forwards. A sender pushes as fast as it is acknowledged, and the
+// O5 to O8: what it costs to forward pushed samples, and how many one node forwards. A sender pushes as fast as it is acknowledged, and the
 // receiver responds at once. A node also stores the samples, so its cost is the difference from a node without an entry. vmagent stores
 // nothing, so all of its CPU time counts. It sends remote write 1.0 too.
 import { join } from 'node:path';
 import { finished } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { minuteMs, secondMs } from '../src/base/index.ts';
+import { minuteMs, secondMs, SeededRandom } from '../src/base/index.ts';
 import { serve, withEnding } from '../test/scrape/support.ts';
 import { freeAddress } from '../test/support/ports.ts';
 import type { ServerProcess } from '../test/support/processes.ts';
@@ -58,7 +58,12 @@ async function progressOf({ url }: ServerProcess) {
 }
 
 /** The first scrape fills the caches, and is not measured. */
-function measure(options: BenchOptions, peer: Peer, shape: LoadShape, isForwarding = true) {
+function measure(
+  options: BenchOptions,
+  peer: Peer,
+  shape: LoadShape,
+  { isForwarding = true, isShuffled = false } = {},
+) {
   const { bodies } = loadOf(options, shape);
   const firstCount = Math.ceil(bodies.length / shape.scrapesCount) + options.connections;
   return withServer(options, peer, async (server) => {
@@ -78,7 +83,9 @@ function measure(options: BenchOptions, peer: Peer, shape: LoadShape, isForwardi
       return { rate, micros: (1e6 * (server.cpuSeconds() - cpuBefore)) / samplesCount };
     };
     await push(bodies.slice(0, firstCount));
-    return await push(bodies.slice(firstCount));
+    const random = new SeededRandom(options.seed);
+    const rest = bodies.slice(firstCount).map((body, at) => ({ body, place: isShuffled ? random.float() : at }));
+    return await push(rest.sort((a, b) => a.place - b.place).map(({ body }) => body));
   });
 }
 
@@ -98,12 +105,16 @@ export async function benchPushed(options: BenchOptions): Promise<Row[]> {
       ...(program ? [vmagent(program, url)] : []),
     ])) {
       const { rate, micros } = await measure(options, peer, usualLoad);
-      const storing = peer.isOurs ? await measure(options, node(undefined), usualLoad, false) : { micros: 0 };
+      const storing = peer.isOurs
+        ? await measure(options, node(undefined), usualLoad, { isForwarding: false })
+        : { micros: 0 };
       into.add('O5 CPU time for forwarding a pushed sample', 'µs', peer.name, micros - storing.micros);
       into.add('O6 pushed samples are forwarded at', 'samples/s', peer.name, rate);
       if (!peer.isOurs) continue;
       const full = await measure(options, node(url, [smallMemory]), largeLoad);
       into.add('O7 the same with a full cache', 'samples/s', peer.name, full.rate);
+      const shuffled = await measure(options, peer, usualLoad, { isShuffled: true });
+      into.add('O8 the same in shuffled order', 'samples/s', peer.name, shuffled.rate);
     }
   });
   return into.rows();

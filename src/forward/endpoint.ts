@@ -1,7 +1,9 @@
 // The URL of an entry: posts one body of remote write 1.0, and describes the response.
 import { errorText, kib, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
+import { concernsSamples, samplesIn } from '../model/index.ts';
 import type { Clock } from '../ports/index.ts';
 import { type ClientPorts, JobClient, StatusError } from '../targets/client/index.ts';
+import { reasonsHeader, skippedHeader, skippedIn } from '../wire/index.ts';
 import type { WriteResponse } from './decision.ts';
 import type { ForwardEntry } from './settings/index.ts';
 
@@ -15,8 +17,10 @@ export interface ReceiverFailure {
 }
 
 export interface EndpointResponse extends WriteResponse {
-  /** Empty after a success. */
+  /** Empty if all was stored. */
   readonly reason: string;
+  /** A Timbala accepts a request also if it has skipped some samples, or all. `text` then has its reasons. */
+  readonly skippedCount: number;
   /** The pause that it asks for, or 0. */
   readonly pauseMs: number;
 }
@@ -41,6 +45,7 @@ export class WriteEndpoint {
       ...Object.fromEntries(entry.headers.map(([name, value]) => [name.toLowerCase(), value])),
       'content-encoding': 'snappy',
       'x-prometheus-remote-write-version': '0.1.0',
+      [reasonsHeader]: 'true',
     };
   }
 
@@ -48,18 +53,29 @@ export class WriteEndpoint {
   async post(body: Uint8Array): Promise<EndpointResponse> {
     const { url, remote_timeout: timeoutMs } = this.#entry;
     try {
-      const options = { headers: this.#headers, isStatusEnough: true };
+      const options = { headers: this.#headers, isStatusEnough: true, bodyHeader: skippedHeader };
       const answer = await this.#client.post(url, 'application/x-protobuf', body, timeoutMs, options);
       const { 'retry-after': retryAfter, location } = answer.headers;
-      return {
-        status: answer.status,
-        text: Buffer.from(answer.body).toString('utf8', 0, kib).trim(),
-        reason: this.#reasonOf(answer.status, location),
-        pauseMs: this.#pauseMsOf(retryAfter),
-      };
+      const { status } = answer;
+      const text = Buffer.from(answer.body).toString('utf8', 0, kib).trim();
+      const skipped = skippedIn(status, answer.headers[skippedHeader], answer.body)?.filter(concernsSamples) ?? [];
+      const skippedCount = samplesIn(skipped);
+      if (skippedCount === 0)
+        return {
+          status,
+          text,
+          reason: this.#reasonOf(status, location),
+          skippedCount,
+          pauseMs: this.#pauseMsOf(retryAfter),
+        };
+      const reasons = skipped
+        .map((each) => each.text)
+        .join('; ')
+        .slice(0, kib);
+      return { status, text: reasons, reason: 'it has skipped samples', skippedCount, pauseMs: 0 };
     } catch (error) {
       reportIfBug(error);
-      return { status: 0, text: '', reason: errorText(error), pauseMs: 0 };
+      return { status: 0, text: '', reason: errorText(error), skippedCount: 0, pauseMs: 0 };
     }
   }
 

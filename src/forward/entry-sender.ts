@@ -7,10 +7,12 @@ import type { Labels } from '../model/index.ts';
 import { type Hashes, type Log, sleep } from '../ports/index.ts';
 import { relabelingOf } from '../relabel/index.ts';
 import type { ClientPorts } from '../targets/client/index.ts';
-import { boundsOf, isWanted, readersOf } from './batch-points.ts';
+import { isWanted, orderRuleOf, readersOf } from './batch-points.ts';
 import { type ReceiverFailure, WriteEndpoint } from './endpoint.ts';
 import { type ForwardGap, type GapExtent, type GapReason, queuedBetween, type SampleTimes } from './gaps.ts';
+import { LoopWatch } from './loop-watch.ts';
 import { MetadataSender } from './metadata-sender.ts';
+import { OrderCheck } from './order-check.ts';
 import type { PointReader } from './point-reader.ts';
 import type { PushedTimes } from './pushed-times.ts';
 import type { BatchQueue } from './queue/batch-queue.ts';
@@ -37,7 +39,7 @@ const probedPartsMax = 4;
 const quietMs = 10 * secondMs;
 
 export interface SenderContext {
-  readonly ports: ClientPorts & { readonly hashes: Hashes; readonly log: Log };
+  readonly ports: ClientPorts & { readonly hashes: Hashes; readonly log: Log; readonly isMember: boolean };
   readonly queue: BatchQueue;
   readonly pushedTimes: PushedTimes;
   /** Saves the cursors. Never throws. */
@@ -66,12 +68,16 @@ export interface EntryReport extends Readonly<Pick<EntryCursor, 'name' | 'tenant
   readonly metadataFailure: ReceiverFailure | undefined;
   /** The latest. */
   readonly rejection: ReceiverFailure | undefined;
+  /** While the receiver of a cluster's pushed samples refuses them out of order. */
+  readonly orderRefusal: ReceiverFailure | undefined;
+  readonly seemsLoop: boolean;
 }
 
 /** What is known about the receiver holds until the terms change. */
 interface Destination extends EntryTerms {
   readonly receiver: RemoteReceiver;
   readonly metadata: MetadataSender;
+  readonly orderCheck: OrderCheck | undefined;
 }
 
 /** It is replaced whenever a round is given up, because the cache takes the samples of that round for sent. */
@@ -93,6 +99,7 @@ export class EntrySender {
   readonly cursor: EntryCursor;
   readonly #context: SenderContext;
   readonly #counts = newSampleCounts();
+  readonly #loopWatch: LoopWatch;
   #retriesCount = 0;
   #bottleneck: EntryReport['bottleneck'] = 'request-size';
   #failure: (RetriedFailure & { readonly sinceMs: number; readonly isLasting: boolean }) | undefined;
@@ -105,6 +112,7 @@ export class EntrySender {
   constructor(cursor: EntryCursor, context: SenderContext) {
     this.cursor = cursor;
     this.#context = context;
+    this.#loopWatch = new LoopWatch(context.ports.clock);
   }
 
   /** New terms apply to the backlog too. */
@@ -118,16 +126,18 @@ export class EntrySender {
   #destinationOf(terms: EntryTerms): Destination {
     const [{ entry, memoryBytes }, { ports }] = [terms, this.#context];
     const endpoint = new WriteEndpoint(entry, ports);
+    const orderCheck = ports.isMember && entry.pushed ? new OrderCheck(endpoint, ports.clock) : undefined;
     const receiver = new RemoteReceiver(entry, endpoint, ports.clock, {
       counts: this.#counts,
       onFailure: (failure) => this.#noteFailure(failure),
+      onStored: (list, samples) => orderCheck?.noteStored(list, samples),
       onRejected: (failure, extent) => {
         this.#rejection = failure;
         this.noteGap('rejected', extent);
       },
     });
     const metadata = new MetadataSender(entry, endpoint, ports.clock, metadataShare * memoryBytes);
-    return { ...terms, receiver, metadata };
+    return { ...terms, receiver, metadata, orderCheck };
   }
 
   #giveUpRound(): void {
@@ -213,6 +223,8 @@ export class EntrySender {
     });
     if (!isSent || cursor.position !== start) return;
     void metadata.sendIfDue(stop.signal);
+    void attempt.orderCheck?.sendIfDue();
+    this.#loopWatch.noteRound(round.points.length, round.latePoints.length);
     if (this.#failure) this.#bottleneck = 'retries';
     else this.#bottleneck = attempt.isShortOfMemory && round.hasAllBytes ? 'memory' : 'request-size';
     Object.assign(cursor, { position: end, reachedMs: lastMs });
@@ -247,9 +259,7 @@ export class EntrySender {
     try {
       for (let next = rest?.next ?? readers.next(); !next.done; next = readers.next()) {
         if (round.isFull) return { readers, next };
-        const late = round.add(next.value, boundsOf(batch));
-        // A target with odd timestamps has them in every scrape, so its gap would never end.
-        if (late && (batch.isOfRules || batch.pushed)) this.noteGap('late', late);
+        round.add(next.value, orderRuleOf(batch));
       }
     } catch (error) {
       // Storage has its own decoder. A request that only that one can read must not stop the entry for ever.
@@ -302,6 +312,8 @@ export class EntrySender {
       failure: this.#failure,
       metadataFailure: this.#destination?.metadata.failure,
       rejection: this.#rejection,
+      orderRefusal: this.#destination?.orderCheck?.refusal,
+      seemsLoop: pushed && this.#loopWatch.seemsLoop,
     };
   }
 }

@@ -6,6 +6,7 @@ import { type Disk, onNextTick, type Timer, waitAtMost } from '../ports/index.ts
 import { packRequest } from '../wire/index.ts';
 import { type EntryReport, EntrySender, type SenderContext } from './entry-sender.ts';
 import { type ForwardGap, type GapExtent, GapList, queuedBetween, type SampleTimes, spanning } from './gaps.ts';
+import { type HeardDebt, type MemberDebt, MemberDebts, type MemberStore } from './member-debts.ts';
 import { PushedTimes } from './pushed-times.ts';
 import { BatchQueue } from './queue/batch-queue.ts';
 import { queueDirectory } from './queue/files.ts';
@@ -69,12 +70,14 @@ export class Forwarder {
   readonly #queue: BatchQueue;
   readonly #gaps: GapList;
   readonly #pushedTimes: PushedTimes;
+  readonly #memberDebts: MemberDebts;
   readonly #context: SenderContext;
   readonly #senders = new Map<string, EntrySender>();
   /** If the positions are lost, the first entries begin at the oldest batch. */
   #arePositionsLost: boolean;
   /** Where the queue has ended at two earlier times, which are monotonic. The older one comes first. */
   #marks: readonly [QueueMark, QueueMark];
+  #expectedTimes: SampleTimes | undefined;
   #capacityBytes = 0;
   #saveFailure = '';
   #timer: Timer | undefined;
@@ -85,11 +88,20 @@ export class Forwarder {
     const { disk, clock, log, memoryBytes } = ports;
     this.#ports = ports;
     this.#state = new SavedState(disk);
-    const { cursors = [], gaps = [], pushedTimes = [], end = 0, runningMs } = this.#state.loaded ?? {};
+    const {
+      cursors = [],
+      gaps = [],
+      pushedTimes = [],
+      expectedTimes,
+      memberDebts = [],
+      end = 0,
+      runningMs,
+    } = this.#state.loaded ?? {};
     this.#queue = new BatchQueue(disk, end, queueShare * memoryBytes);
     this.#arePositionsLost = !this.#state.loaded && this.#queue.sizeBytes > 0;
     this.#gaps = new GapList(gaps);
     this.#pushedTimes = new PushedTimes(pushedTimes);
+    this.#memberDebts = new MemberDebts(memberDebts);
     this.#marks = [this.#mark(), this.#mark()];
     this.#context = {
       ports,
@@ -106,21 +118,23 @@ export class Forwarder {
     if (runningMs === undefined) return;
     const usual = queuedBetween(runningMs, Math.min(clock.nowMs(), runningMs + minuteMs));
     for (const sender of this.#senders.values())
-      sender.noteGap('crash', sender.cursor.pushed ? this.#pushedTimes.ofCrash(runningMs, usual) : usual);
+      sender.noteGap('crash', sender.cursor.pushed ? spanning(expectedTimes, usual) : usual);
   }
 
   #mark(): QueueMark {
     return { end: this.#queue.end, atMs: this.#ports.clock.monotonicMs() };
   }
 
-  /** A new entry begins with the batches that follow. */
-  follow(entries: readonly ForwardEntry[], externalLabels: Labels): void {
+  /** A new entry begins with the batches that follow. Until the external labels are known, batches are only queued. */
+  follow(entries: readonly ForwardEntry[], externalLabels: Labels | undefined): void {
     const { clock, log, memoryBytes } = this.#ports;
     const added = entries.filter(({ name }) => !this.#senders.has(name));
     for (const entry of entries) {
       const sender = this.#senders.get(entry.name) ?? this.#add(entry);
       Object.assign(sender.cursor, { tenant: entry.tenant, pushed: entry.pushed, removedMs: undefined });
-      sender.follow({ entry, externalLabels, memoryBytes: ((1 - queueShare) * memoryBytes) / entries.length });
+      sender.follow(
+        externalLabels && { entry, externalLabels, memoryBytes: ((1 - queueShare) * memoryBytes) / entries.length },
+      );
     }
     this.#arePositionsLost = false;
     for (const [name, sender] of this.#senders) {
@@ -166,6 +180,40 @@ export class Forwarder {
     const span = times && { ...times, start, end: queue.end, queuedMs: last.queuedMs };
     if (span && this.#pushedTimes.add(span, (position) => queue.after(position).start <= start)) this.#save(false);
     this.#send();
+  }
+
+  /**
+   * A crash's gap includes these times from now on. The queue is synced first, so they need not cover what was appended before.
+   */
+  expect(times: SampleTimes | undefined): void {
+    this.#expectedTimes = times;
+    if (this.#senders.size > 0) this.#save(true);
+  }
+
+  /** What this node may owe its receivers. */
+  debt(): MemberDebt {
+    const { end } = this.#queue;
+    const nowMs = this.#ports.clock.nowMs();
+    const unsent = this.#activeSenders.map((sender) => {
+      const { name: entry, position, pushed } = sender.cursor;
+      const queued = position < end ? sender.unsentTimes(end, nowMs) : queuedBetween(nowMs, nowMs);
+      return { entry, ...spanning(pushed ? this.#expectedTimes : undefined, queued) };
+    });
+    return { unsent, gaps: this.#gaps.recent(nowMs) };
+  }
+
+  hearDebt(debt: HeardDebt): void {
+    this.#memberDebts.hear(debt);
+  }
+
+  /** `members`: all others. The debts of those that are gone become gaps. */
+  settleDebts(members: readonly MemberStore[]): void {
+    const entries = this.#activeSenders.map(({ cursor }) => cursor.name);
+    for (const gap of this.#memberDebts.settle(members, entries, this.#ports.clock.nowMs())) this.#context.noteGap(gap);
+  }
+
+  get #activeSenders(): EntrySender[] {
+    return [...this.#senders.values()].filter(({ cursor }) => cursor.removedMs === undefined);
   }
 
   noteLost({ reason, pushedTo, ...times }: LostBatches): void {
@@ -214,13 +262,21 @@ export class Forwarder {
     const [queue, nowMs] = [this.#queue, this.#ports.clock.nowMs()];
     const cursors = Array.from(this.#senders.values(), ({ cursor }) => cursor);
     const [gaps, pushedTimes] = [this.#gaps.recent(nowMs), this.#pushedTimes.spans];
-    const state = { cursors, gaps, pushedTimes, end: queue.end, runningMs: isLast ? undefined : nowMs };
+    const state = {
+      cursors,
+      gaps,
+      pushedTimes,
+      expectedTimes: this.#expectedTimes,
+      memberDebts: this.#memberDebts.all,
+      end: queue.end,
+      runningMs: isLast ? undefined : nowMs,
+    };
     const passed = Math.min(...cursors.map(({ position }) => position));
     this.#saveFailure = '';
     if (isSynced) this.#onDisk(() => queue.sync());
     this.#onDisk(() => this.#state.save(state, isSynced));
     this.#onDisk(() => queue.release(passed));
-    this.#pushedTimes.release(passed, nowMs);
+    this.#pushedTimes.release(passed);
   }
 
   /** Forwarding goes on without a disk. */

@@ -7,6 +7,7 @@ const selectorsLengthMax = 1000;
 /** A scrape takes time, and rules look back. So samples are older than their batch, usually by much less than this. */
 const sampleAgeMs = 5 * minuteMs;
 
+/** Only releases up to 0.10.0 have noted gaps as `late`. */
 export type GapReason = 'crash' | 'full' | 'damaged' | 'memory' | 'rejected' | 'late';
 
 /** Inclusive. */
@@ -26,6 +27,8 @@ export interface ForwardGap extends GapExtent {
   readonly notedMs: number;
   /** The removed entry whose backlog it was. `reason` is then `damaged` in the file. */
   readonly formerEntry?: string;
+  /** The lost or departed member whose backlog it may have been. `reason` is `damaged` then, too. */
+  readonly formerMember?: string;
 }
 
 export const spanning = (a: SampleTimes | undefined, b: SampleTimes): SampleTimes => ({
@@ -39,8 +42,15 @@ export const queuedBetween = (firstMs: number, lastMs: number): SampleTimes => (
   toMs: Math.max(firstMs, lastMs),
 });
 
+export const liesWithin = (inner: SampleTimes, outer: SampleTimes | undefined): boolean =>
+  outer !== undefined && inner.fromMs >= outer.fromMs && inner.toMs <= outer.toMs;
+
+/** Whether the time of queuing tells the times of these samples. */
+export const areUsual = (times: SampleTimes, queuedMs: number): boolean =>
+  liesWithin(times, queuedBetween(queuedMs, queuedMs));
+
 const areAlike = (a: ForwardGap, b: ForwardGap): boolean =>
-  a.entry === b.entry && a.reason === b.reason && a.formerEntry === b.formerEntry;
+  a.entry === b.entry && a.reason === b.reason && a.formerEntry === b.formerEntry && a.formerMember === b.formerMember;
 
 const unitedSelectors = ({ selectors: a }: GapExtent, { selectors: b }: GapExtent): GapExtent['selectors'] => {
   const all = a && b && [...new Set([...a, ...b])];

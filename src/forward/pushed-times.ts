@@ -1,12 +1,9 @@
 // A gap must have the times of its samples, but a segment that is dropped or damaged is never read. The time of queuing tells those of
 // most samples. This list has the others: pushed ones from a sender with a backlog, or with a clock that is ahead.
-import { minuteMs } from '../base/index.ts';
-import { queuedBetween, type SampleTimes, spanning } from './gaps.ts';
+import { areUsual, type SampleTimes, spanning } from './gaps.ts';
 
 /** The list is saved with each round. When it is full, its last span grows, which makes a gap too wide but never too narrow. */
 const spansMax = 100;
-/** What was pushed so shortly before a crash tells the times of the requests that the crash has lost. */
-const recentMs = minuteMs;
 
 /** The times of the unusual samples between two positions of the queue. */
 export interface PushedSpan extends SampleTimes {
@@ -25,8 +22,8 @@ export class PushedTimes {
 
   /** `isNewSegment` tells whether a segment has begun after that position. Returns false if the times are usual. */
   add(span: PushedSpan, isNewSegment: (position: number) => boolean): boolean {
-    const [{ spans }, usual] = [this, queuedBetween(span.queuedMs, span.queuedMs)];
-    if (span.fromMs >= usual.fromMs && span.toMs <= usual.toMs) return false;
+    const { spans } = this;
+    if (areUsual(span, span.queuedMs)) return false;
     const last = spans.at(-1);
     if (!last || (spans.length < spansMax && isNewSegment(last.start))) spans.push(span);
     else spans[spans.length - 1] = { ...span, ...spanning(last, span), start: last.start };
@@ -38,14 +35,8 @@ export class PushedTimes {
     return this.spans.filter((span) => span.start < end && span.end > start).reduce(spanning, usual);
   }
 
-  /** Widens the usual times of a crash. Senders are taken to have gone on as they did just before `runningMs`. */
-  ofCrash(runningMs: number, usual: SampleTimes): SampleTimes {
-    const recent = this.spans.filter(({ queuedMs }) => runningMs - queuedMs < recentMs);
-    return recent.map(({ fromMs, toMs }) => ({ fromMs, toMs: toMs + recentMs })).reduce(spanning, usual);
-  }
-
   /** All entries have passed this position. */
-  release(position: number, nowMs: number): void {
-    this.spans = this.spans.filter(({ end, queuedMs }) => end > position || Math.abs(nowMs - queuedMs) < recentMs);
+  release(position: number): void {
+    this.spans = this.spans.filter(({ end }) => end > position);
   }
 }

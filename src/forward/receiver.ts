@@ -6,7 +6,7 @@ import { type Blame, blameOf, decide, type RequestAction } from './decision.ts';
 import { type EndpointResponse, failureOf, isAccepted, type ReceiverFailure, type WriteEndpoint } from './endpoint.ts';
 import { RequestEvidence } from './evidence.ts';
 import type { GapExtent } from './gaps.ts';
-import type { Points } from './point-list.ts';
+import type { PointList, Points } from './point-list.ts';
 import { type LaterBatches, Prober } from './prober.ts';
 import { RefusedTargets } from './refused-targets.ts';
 import { RequestBudget } from './request-budget.ts';
@@ -18,6 +18,8 @@ const backoffMsMin = secondMs / 4;
 const backoffMsMax = 30 * secondMs;
 /** For a target that is known to be refused, other samples count that were accepted so shortly before. That saves a probe each round. */
 const recentMs = 5 * secondMs;
+/** Late samples count as this one target, so that their refusal puts none of their real targets under suspicion. It is no 32-bit key. */
+const lateTarget = 2 ** 32;
 
 export interface RetriedFailure extends ReceiverFailure {
   readonly blame: Blame;
@@ -31,6 +33,8 @@ export interface ReceiverListener {
   /** The request will be repeated. */
   onFailure(failure: RetriedFailure): void;
   onRejected(failure: ReceiverFailure, extent: GapExtent): void;
+  /** All these samples, which are not late, are stored. */
+  onStored?(list: PointList, samples: Points): void;
 }
 
 interface Sending {
@@ -38,7 +42,11 @@ interface Sending {
   readonly signal: AbortSignal;
   /** Whether these points are a part of the request that is being halved in place of a drop. */
   readonly isHalving: boolean;
+  readonly isLate: boolean;
 }
+
+const targetsOf = (points: Points, { round, isLate }: Sending): number[] =>
+  isLate ? [lateTarget] : round.list.targetsOf(points);
 
 /** A request that was not accepted. Its times are monotonic. */
 interface FailedRequest {
@@ -92,14 +100,17 @@ export class RemoteReceiver {
   async send(round: SendRound, signal: AbortSignal, laterBatches = noLaterBatches): Promise<boolean> {
     this.#budget.beginRound();
     this.#prober.beginRound(round, laterBatches);
-    const groups = this.#groupsOf(round).flatMap((points, index) =>
-      round.shardsOf(points).map((shard, place) => {
-        // A full queue gives up round after round, and those must not hit a failing receiver faster than retries do.
-        const isExtra = this.#wasAborted || (index > 0 && place === 0);
-        return this.#sendSlices(shard, new RequestEvidence(), isExtra, { round, signal, isHalving: false });
-      }),
-    );
-    this.#wasAborted = (await Promise.all(groups)).includes('aborted');
+    const sendAll = async (groups: readonly Points[], isLate: boolean): Promise<boolean> => {
+      const ends = groups.flatMap((points, index) =>
+        round.shardsOf(points).map((shard, place) => {
+          // A full queue gives up round after round, and those must not hit a failing receiver faster than retries do.
+          const isExtra = this.#wasAborted || (index > 0 && place === 0);
+          return this.#sendSlices(shard, new RequestEvidence(), isExtra, { round, signal, isHalving: false, isLate });
+        }),
+      );
+      return !(await Promise.all(ends)).includes('aborted');
+    };
+    this.#wasAborted = !((await sendAll(this.#groupsOf(round), false)) && (await sendAll([round.latePoints], true)));
     this.#refused.endRound();
     return !this.#wasAborted;
   }
@@ -147,13 +158,13 @@ export class RemoteReceiver {
       const response = await this.#endpoint.post(round.list.bodyOf(points));
       const respondedMs = this.#clock.monotonicMs();
       if (isAccepted(response)) {
-        this.#accept(points, round);
+        this.#accept(points, response, sending);
         return isRetry ? 'settled' : 'accepted';
       }
       const blame = blameOf(response);
       const failed = { points, response, blame, sentMs, evidence };
       const action = await this.#actionAfter(failed, sending);
-      if (action === 'drop') return this.#drop(failed, round);
+      if (action === 'drop') return this.#drop(failed, sending);
       if (action === 'search') return this.#search(failed, sending);
       if (action === 'halve') {
         const end = await (blame === 'request' ? this.#halveInTurn(failed, sending) : this.#halve(failed, sending));
@@ -179,9 +190,10 @@ export class RemoteReceiver {
   }
 
   /** Adds this failure to the evidence, with a probe if the decision needs one. */
-  async #actionAfter(failed: FailedRequest, { round, signal }: Sending): Promise<RequestAction> {
+  async #actionAfter(failed: FailedRequest, sending: Sending): Promise<RequestAction> {
     const { points, response, blame, sentMs, evidence } = failed;
-    const targets = round.list.targetsOf(points);
+    const { signal } = sending;
+    const targets = targetsOf(points, sending);
     const record = this.#refused.recordOf(targets, response.status);
     const nowMs = this.#clock.monotonicMs();
     evidence.noteFailure(blame, nowMs);
@@ -222,24 +234,32 @@ export class RemoteReceiver {
     return young;
   }
 
-  #accept(points: Points, { list }: SendRound): void {
-    const samples = list.samplesAmong(points);
+  #accept(points: Points, response: EndpointResponse, sending: Sending): void {
+    const { round, isLate } = sending;
+    const samples = round.list.samplesAmong(points);
+    const skippedCount = Math.min(response.skippedCount, samples.length);
     this.#deliveredMs = this.#clock.monotonicMs();
-    this.#listener.counts.sent += samples.length;
-    if (samples.length > 0) this.#prober.noteAccepted(list.bodyOf(samples.slice(-1)));
-    if (!this.#refused.isEmpty) this.#refused.noteAccepted(list.targetsOf(points));
+    this.#listener.counts.sent += samples.length - skippedCount;
+    if (samples.length > skippedCount) this.#prober.noteAccepted(round.list.bodyOf(samples.slice(-1)));
+    if (!this.#refused.isEmpty) this.#refused.noteAccepted(targetsOf(points, sending));
+    // The response does not tell which samples were skipped. The others are stored, so a repetition would gain nothing.
+    if (skippedCount > 0) this.#reject(samples, skippedCount, response, round);
+    else if (!isLate) this.#listener.onStored?.(round.list, samples);
   }
 
-  #drop({ points, response, blame }: FailedRequest, round: SendRound): RequestEnd {
-    const { list } = round;
+  #reject(samples: Points, count: number, response: EndpointResponse, round: SendRound): void {
+    const extent = round.extentOf(samples);
+    this.#listener.counts.rejected += count;
+    if (extent) this.#listener.onRejected(failureOf(response), extent);
+  }
+
+  #drop({ points, response, blame }: FailedRequest, sending: Sending): RequestEnd {
     // With `retry_on_http_429: false`, a request is dropped although no target is at fault.
     const isOfRate = response.status === 429 && blame !== 'samples';
     if (!isOfRate || this.#entry.queue_config.retry_on_http_429)
-      this.#refused.noteDropped(list.targetsOf(points), response.status);
-    const samples = list.samplesAmong(points);
-    const extent = round.extentOf(samples);
-    this.#listener.counts.rejected += samples.length;
-    if (extent) this.#listener.onRejected(failureOf(response), extent);
+      this.#refused.noteDropped(targetsOf(points, sending), response.status);
+    const samples = sending.round.list.samplesAmong(points);
+    this.#reject(samples, samples.length, response, sending.round);
     return 'settled';
   }
 
@@ -250,7 +270,7 @@ export class RemoteReceiver {
   async #halveInTurn(failed: FailedRequest, sending: Sending): Promise<RequestEnd | undefined> {
     const { points, response } = failed;
     if (!sending.isHalving) while (this.#halving) await this.#halving;
-    const record = this.#refused.recordOf(sending.round.list.targetsOf(points), response.status);
+    const record = this.#refused.recordOf(targetsOf(points, sending), response.status);
     if (points.length > this.#sizeLimit.pointsMax || !this.#budget.mayHalve(record)) return undefined;
     this.#budget.noteHalving(record);
     if (sending.isHalving) return this.#halve(failed, sending);
@@ -260,7 +280,7 @@ export class RemoteReceiver {
 
   async #halve({ points, response, blame, evidence }: FailedRequest, sending: Sending): Promise<RequestEnd> {
     const pointsCount = Math.ceil(points.length / 2);
-    if (blame === 'size' && this.#refused.recordOf(sending.round.list.targetsOf(points), response.status) !== 'none')
+    if (blame === 'size' && this.#refused.recordOf(targetsOf(points, sending), response.status) !== 'none')
       this.#budget.noteSplit();
     const first = await this.#sendSlices(points.slice(0, pointsCount), evidence, true, sending);
     if (first === 'aborted') return first;

@@ -8,6 +8,8 @@ export const protocol = { own: 29, floor: 28 } as const;
 export const since = {
   /** Members derive the `instance` of an OTLP resource that has no id. */
   derivedInstances: 29,
+  /** Members tell each other what they have not forwarded yet. */
+  forwardDebts: 29,
 } as const;
 
 /** The header in which a command tells its version. */

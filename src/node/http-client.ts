@@ -56,7 +56,8 @@ export class NodeHttpClient implements HttpClient, StreamingClient {
       let text = '';
       try {
         // The body is still read, so that the connection can be used again. The timeout ends one that never ends.
-        if (options.isStatusEnough && status >= 200 && status < 300) answer.on('error', reportIfBug).resume();
+        const isPlainSuccess = status >= 200 && status < 300 && !((options.bodyHeader ?? '') in answer.headers);
+        if (options.isStatusEnough && isPlainSuccess) answer.on('error', reportIfBug).resume();
         else for await (const piece of answer.setEncoding('utf8')) if ((text += piece).length >= bodyLengthMax) break;
       } catch (error) {
         reportIfBug(error);

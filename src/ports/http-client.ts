@@ -52,6 +52,8 @@ export interface ClientOptions {
   readonly bodyLengthMax?: number;
   /** True: a success resolves at once, without its body. Any other answer resolves with as much of its body as arrives in time. */
   readonly isStatusEnough?: boolean;
+  /** With `isStatusEnough`: a success that has this header gets its body too. */
+  readonly bodyHeader?: string;
 }
 
 /** Only SRV records have a port. */

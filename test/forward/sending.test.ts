@@ -107,14 +107,12 @@ test('timestamps that stand still, run backwards or lie far away cost no other s
   assert.deepEqual([site.counts, site.gapReasons], [{ sent: 10, duplicate: 1, out_of_order: 1, out_of_bounds: 4 }, []]);
 });
 
-test('results of a catch-up that are out of order become a gap', async () => {
+test('results of a catch-up are sent, however late they are', async () => {
   const site = new ForwardSite();
-  for (const agoMs of [0, 0, 2 * minuteMs, minuteMs]) site.add([['r']], { timeMs: startMs - agoMs, isOfRules: true });
+  const timesMs = [0, 2 * minuteMs, 90 * minuteMs].map((agoMs) => startMs - agoMs);
+  for (const timeMs of timesMs) site.add([['r']], { timeMs, isOfRules: true });
   await site.advance(secondMs);
-  const gaps = site.forwarder
-    .report()
-    .gaps.map(({ reason, fromMs, toMs }) => [reason, startMs - fromMs, startMs - toMs]);
-  assert.deepEqual(gaps, [['late', 2 * minuteMs, minuteMs]]);
+  assert.deepEqual([new Set(site.timesAt('central', 'r')), site.gapReasons], [new Set(timesMs), []]);
 });
 
 test('a new URL, new labels and new relabeling apply to the backlog, and other tenants stay out', async () => {

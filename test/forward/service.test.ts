@@ -18,8 +18,11 @@ import { forwarding, parsedFile, startMs } from './site.ts';
 
 const settings = parsedFile(JSON.stringify(forwarding({ central: {} }))).settings.forward;
 
-async function start(aheadMs = 0, given = settings) {
-  const [clock, disk, log] = [new SimClock(startMs + aheadMs), new SimDisk(), new TestLog()];
+const withPushed = parsedFile(JSON.stringify(forwarding({ central: { pushed: true }, plain: {} }))).settings.forward;
+
+/** With `isStarting`, it returns before the worker has opened the queue, and the node never learns its external labels. */
+async function start(aheadMs = 0, given = settings, { disk = new SimDisk(), isStarting = false } = {}) {
+  const [clock, log] = [new SimClock(startMs + aheadMs), new TestLog()];
   const site = { status: 204, received: [] as string[], running: new Set<WorkerHandle>() };
   const post = async (_url: string, _type: string, body: Uint8Array) => {
     if (site.status === 204)
@@ -41,7 +44,7 @@ async function start(aheadMs = 0, given = settings) {
     disk,
     log,
     workers: { spawn, createChannel: () => assert.fail() },
-    start: { logLevel: 'error', dataDirectory: '', memoryBytes: mib, userAgent: '' },
+    start: { logLevel: 'error', dataDirectory: '', memoryBytes: mib, userAgent: '', isMember: false },
     members: new Members(),
     waitingBytesMax: kib,
     pushedBytesMax: kib,
@@ -50,16 +53,21 @@ async function start(aheadMs = 0, given = settings) {
     isScraping: true,
     aheadMs: () => aheadMs,
   });
-  service.start({ name: '', url: '', ready: Promise.resolve(), informed: Promise.resolve() });
-  await clock.advance(secondMs);
+  service.start({
+    name: '',
+    url: '',
+    ready: Promise.resolve(),
+    informed: isStarting ? new Promise(() => {}) : Promise.resolve(),
+  });
+  if (!disk.exists('forward')) await clock.advance(secondMs);
   assert.equal(site.running.size, 0, 'a worker runs without an entry');
   service.apply(given);
-  await until(() => disk.exists('forward'), 'the worker has started');
+  if (!isStarting) await until(() => disk.exists('forward'), 'the worker has started');
   const take = (name: string, tenant = 'default'): void => {
     const request = encodeWriteRequest([oneSample({ __name__: name }, clock.nowMs() - aheadMs, 1)]);
     service.take({ tenant, isOfRules: false, packed: [packRequest(request)] });
   };
-  const push = (name: string, { timeMs = clock.nowMs(), tenant = 'default', isFromTimbala = false } = {}): void => {
+  const push = (name: string, { timeMs = clock.nowMs(), tenant = 'default', isFromTimbala = false } = {}) => {
     const body = wrapSnappy(encodeWriteRequest([oneSample({ __name__: name }, timeMs, 1)]));
     const buffer = new SharedArrayBuffer(kib);
     new Uint8Array(buffer).set(body);
@@ -72,9 +80,10 @@ async function start(aheadMs = 0, given = settings) {
       rejections: [],
       written,
     };
-    service.takePushed({ buffer, lengthBytes: body.length, tenant }, outcome, isFromTimbala);
+    const acknowledged = service.takePushed({ buffer, lengthBytes: body.length, tenant }, outcome, isFromTimbala);
     // The next request gets this buffer.
     new Uint8Array(buffer).fill(0);
+    return acknowledged;
   };
   const problems = async () => JSON.stringify(await service.problems({ file: {} } as NodeView, 'all'));
   return { site, clock, disk, service, take, push, problems };
@@ -102,11 +111,10 @@ test('a worker that dies is replaced, and batches without room meanwhile become 
 });
 
 test('a flood of pushes costs no scrape its place, and becomes a gap with the times of its samples', async () => {
-  const entries = parsedFile(JSON.stringify(forwarding({ central: { pushed: true }, plain: {} }))).settings.forward;
-  const { site, clock, service, take, push } = await start(0, entries);
-  push('foreign', { tenant: 'shop' });
-  push('returned', { isFromTimbala: true });
-  for (let index = 0; index < 20; index++) push(`p${index}`, { timeMs: startMs - 5 * hourMs + index * secondMs });
+  const { site, clock, service, take, push } = await start(0, withPushed);
+  void push('foreign', { tenant: 'shop' });
+  void push('returned', { isFromTimbala: true });
+  for (let index = 0; index < 20; index++) void push(`p${index}`, { timeMs: startMs - 5 * hourMs + index * secondMs });
   take('scraped');
   await clock.advance(2 * secondMs);
   assert.deepEqual(site.received.map((series) => series.split('{')[0]).sort(), [
@@ -131,6 +139,34 @@ test('a flood of pushes costs no scrape its place, and becomes a gap with the ti
       ['plain', 20, 1],
     ],
   );
+});
+
+/** The commands of the gaps that a node lists after a power failure. */
+async function gapsAfterCrash(disk: SimDisk): Promise<string[]> {
+  const { service } = await start(0, withPushed, { disk: disk.afterCrash(undefined) });
+  const lines = async () =>
+    (await service.problems({ file: {} } as NodeView, 'all')).problems?.map(({ line }) => line) ?? [];
+  await until(async () => (await lines()).length > 0, 'the crash is listed');
+  return (await lines()).map((line = '') => line.replace(/timbala forward (\w+) .*--start=(\S+).*/, '$1 $2'));
+}
+
+test('a crash just after the first write is listed, also while the node waits for other members', async () => {
+  const { disk, push } = await start(0, withPushed, { isStarting: true });
+  await push('m');
+  assert.deepEqual(await gapsAfterCrash(disk), ['central 2025-12-31T23:55:00Z', 'plain 2025-12-31T23:55:00Z']);
+});
+
+test("a crash's gap has the unusual times that were acknowledged, until their samples are safe", async () => {
+  for (const [pauseMs, expected] of [
+    [0, '2025-12-29T00:00:00Z'],
+    [3 * minuteMs, '2025-12-31T23:5'],
+  ] as const) {
+    const { disk, clock, push } = await start(0, withPushed);
+    // A backfill goes from new to old.
+    for (const hoursAgo of [24, 71.5]) await push('m', { timeMs: startMs - hoursAgo * hourMs });
+    for (let waitedMs = 0; waitedMs < pauseMs; waitedMs += minuteMs) await clock.advance(minuteMs);
+    assert.match((await gapsAfterCrash(disk)).join(), RegExp(`^central ${expected}.*,plain 2025-12-31T23:5`));
+  }
 });
 
 test('a backlog of over a minute holds up a decommission', async () => {

@@ -61,8 +61,15 @@ export class ForwardSite {
   tenants: readonly string[] = [];
   #entries: Record<string, object> = {};
   readonly #memoryBytes: number;
+  readonly #isMember: boolean;
 
-  constructor(entries: Record<string, object> = { central: {} }, disk = new SimDisk(), memoryBytes = 16 * mib) {
+  constructor(
+    entries: Record<string, object> = { central: {} },
+    disk = new SimDisk(),
+    memoryBytes = 16 * mib,
+    isMember = false,
+  ) {
+    this.#isMember = isMember;
     this.disk = disk;
     this.#memoryBytes = memoryBytes;
     this.forwarder = this.#open();
@@ -90,6 +97,7 @@ export class ForwardSite {
       files: filesOf(this.files),
       hashes: new NodeHashes(),
       userAgent: '',
+      isMember: this.#isMember,
       memoryBytes: this.#memoryBytes,
       onTenants: (tenants) => (this.tenants = tenants),
     });

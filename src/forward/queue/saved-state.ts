@@ -2,7 +2,8 @@
 // take turns, so that a power failure leaves the one that was synced last.
 import { ByteWriter, reportIfBug } from '../../base/index.ts';
 import type { Disk } from '../../ports/index.ts';
-import type { ForwardGap } from '../gaps.ts';
+import type { ForwardGap, SampleTimes } from '../gaps.ts';
+import type { HeardDebt } from '../member-debts.ts';
 import type { PushedSpan } from '../pushed-times.ts';
 import { bytesAt, withFile } from './files.ts';
 import { readRecord, writeRecord } from './records.ts';
@@ -25,6 +26,9 @@ export interface ForwardState {
   readonly cursors: readonly EntryCursor[];
   readonly gaps: readonly ForwardGap[];
   readonly pushedTimes?: readonly PushedSpan[];
+  /** The unusual times of pushed samples that may be acknowledged before they are in the queue. */
+  readonly expectedTimes?: SampleTimes | undefined;
+  readonly memberDebts?: readonly HeardDebt[];
   /** Of the queue. */
   readonly end: number;
   /** When the state was saved. Undefined after an orderly stop. */

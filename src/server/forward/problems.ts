@@ -36,10 +36,15 @@ const delayRemedies: Readonly<Record<EntryReport['bottleneck'], string>> = {
 const forShell = (word: string): string => (/^[\w./:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 const warning = (what: string, remedy: string): Problem => ({ level: 'warning', what, remedy });
 
+function causeOf({ reason, formerEntry, formerMember }: ForwardGap): string {
+  if (formerEntry) return `it has replaced the entry ${formerEntry}, whose backlog was not sent`;
+  return formerMember ? `the queue of the member ${formerMember} is gone` : causes[reason];
+}
+
 function gapProblem(gap: ForwardGap, { pushed }: EntryReport, rejection: string | undefined, path: string): Problem {
-  const { entry, reason, formerEntry, selectors } = gap;
+  const { entry, reason, selectors } = gap;
   const [start, end] = [timeText(gap.fromMs), timeText(gap.toMs + secondMs)];
-  const cause = formerEntry ? `it has replaced the entry ${formerEntry}, whose backlog was not sent` : causes[reason];
+  const cause = causeOf(gap);
   const detail = reason === 'rejected' && rejection ? `. Its last rejection: ${rejection}` : '';
   const remedy = [
     reason === 'rejected' ? 'It may have stored the rest of each request. Fix the cause first.' : [],
@@ -75,7 +80,7 @@ function failureRemedy({ blame, areOthersAccepted, response }: RetriedFailure): 
 }
 
 function stateProblems(entry: EntryReport, textOf: TextOf): Problem[] {
-  const { name, delayMs, removedMs, failure, metadataFailure } = entry;
+  const { name, delayMs, removedMs, failure, metadataFailure, orderRefusal, seemsLoop } = entry;
   if (removedMs !== undefined) {
     const remedy = `If that is a mistake, put it back by ${timeText(removedMs + removedKeptMs)}, and no sample is lost.`;
     return [warning(`The entry ${name} has left timbala.forward, so its receiver gets no samples.`, remedy)];
@@ -89,6 +94,18 @@ function stateProblems(entry: EntryReport, textOf: TextOf): Problem[] {
   if (delayMs >= minuteMs) {
     const remedy = `${delayRemedies[entry.bottleneck]}, or send fewer series with write_relabel_configs.`;
     problems.push(warning(`Forwarding to ${name} is ${Math.floor(delayMs / minuteMs)} min behind.`, remedy));
+  }
+  if (seemsLoop) {
+    const remedy =
+      'If the receiver writes back to this node through another program, end that loop. A sender of old samples does no harm.';
+    problems.push(warning(`Nearly all samples for ${name} are no newer than those that it has got already.`, remedy));
+  }
+  if (orderRefusal) {
+    const what = `The receiver ${name} refuses samples that are out of order: ${textOf(orderRefusal)}.`;
+    const remedy =
+      'After an outage, it would reject the backlogs of all members but one. ' +
+      'Set its out_of_order_time_window to the longest outage that it should survive.';
+    problems.push(warning(what, remedy));
   }
   if (metadataFailure) {
     const remedy = 'Samples are not affected. If the receiver needs no metadata, set metadata_config.send to false.';

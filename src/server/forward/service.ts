@@ -1,9 +1,10 @@
 // The main thread's side of forwarding. It gathers the batches of scrapes, rules and senders, and hands them to the forwarding worker
-// once a second. Nobody waits for that worker: what finds no room here becomes a gap. It runs only while there are entries, or a queue of
-// earlier ones.
+// once a second. What finds no room here becomes a gap. A sender waits only until a crash would list its samples in a gap: for the queue
+// to open, and for unusual times to be saved. The worker runs only while there are entries, or a queue of earlier ones.
 import { ApiError, type Problem, statusHandler, type WriteBody } from '../../api/index.ts';
 import { errorText, minuteMs, reportIfBug, RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Members } from '../../cluster/members/index.ts';
+import { areUsual } from '../../forward/index.ts';
 import { pushedBodyBytesMax, pushedTenant, queueDirectory, queuedTenantsOf } from '../../forward/queue/index.ts';
 import type { ForwardSettings } from '../../forward/settings/index.ts';
 import { defaultTenant, type Tenants } from '../../model/index.ts';
@@ -21,6 +22,8 @@ import type { FeatureProblems, ListeningNode, NodeFeature, NodeView } from '../g
 import type { NodeGlobals } from '../ground/global-settings.ts';
 import { type MetricFamily, single } from '../ground/metric-registry.ts';
 import { type NodeRoute, route } from '../ground/route.ts';
+import { DebtExchange } from './debt-exchange.ts';
+import { ExpectedTimes } from './expected-times.ts';
 import { gapClosingRoute } from './gap-closing.ts';
 import { HeldResults } from './held-results.ts';
 import {
@@ -58,6 +61,8 @@ const gatherMs = secondMs;
 const stopMsMax = 8 * secondMs;
 /** Metrics and the page Status must not wait for a worker whose disk hangs. */
 const answerMsMax = 2 * secondMs;
+/** A busy machine takes seconds to start a thread. Past this, writes go on without forwarding's promise. */
+const openMsMax = 20 * secondMs;
 
 export class ForwardService implements NodeFeature<ForwardSettings>, ForwardIntake {
   tenants: readonly string[] = [];
@@ -68,8 +73,13 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
   /** By the name of an entry: the samples of its tenant that it does not get from senders. */
   readonly #unqueuedCounts = new Map<string, { pushed: number; from_timbala: number }>();
   readonly #gapRoute: NodeRoute;
+  readonly #expected: ExpectedTimes;
+  readonly #debts: DebtExchange;
   #settings: ForwardSettings | undefined;
+  /** While it is `starting`, the external labels are not known, so batches are only queued. */
   #state: 'starting' | 'started' | 'closed' = 'starting';
+  /** While a crash might not be listed: what all pushed requests wait for, and what those with unusual times wait for too. */
+  readonly #waits = new Map<'opening' | 'saving', Promise<unknown>>();
   #worker: { readonly handle: WorkerHandle; readonly peer: RpcPeer<ForwardHandlers> } | undefined;
   /** Why the last worker has died. Empty as soon as another one works. */
   #death = '';
@@ -83,6 +93,11 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
     this.#held = new HeldResults(options.clock, options.waitingBytesMax, (made) => this.#gather(made));
     this.#room = new WaitingRoom({ own: options.waitingBytesMax, pushed: options.pushedBytesMax });
     this.#gapRoute = gapClosingRoute(options.members, (range) => this.#closeGaps(range));
+    this.#expected = new ExpectedTimes(options.clock, (isWider) => this.#saveExpected(isWider));
+    this.#debts = new DebtExchange(options.members, options.clock, {
+      settle: (members) => this.#ask((peer) => peer.call('settleDebts', members)),
+      hear: (debt) => void this.#ask((peer) => peer.call('hearDebt', debt)),
+    });
     options.globals.onChange(() => this.#follow());
   }
 
@@ -112,9 +127,11 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
     const { log, isScraping } = this.#options;
     for (const reason of (isScraping && settings?.ignored) || [])
       if (!this.#settings?.ignored.includes(reason)) log.warn('remote-write-ignored', { reason });
+    const { tenants } = this;
     this.#settings = settings;
-    this.#want(this.tenants);
+    this.#want(tenants);
     this.#follow();
+    if (this.tenants !== tenants) this.#holdAcknowledgements('opening', openMsMax, this.#turns);
   }
 
   start({ informed }: ListeningNode): void {
@@ -147,12 +164,41 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
   #follow(): void {
     this.#inTurn(async () => {
       if (!this.#worker && this.#entries.length === 0 && !this.#options.disk.exists(queueDirectory)) return;
-      const { externalLabels } = await this.#labels();
-      if (this.#state !== 'started') return;
-      await (this.#worker ??= this.#spawn()).peer.call('follow', { entries: this.#entries, externalLabels });
+      const externalLabels = this.#state === 'started' ? (await this.#labels()).externalLabels : undefined;
+      if (this.#state === 'closed' && (this.#worker || this.#room.isEmpty)) return;
+      const state = { entries: this.#entries, externalLabels, expectedTimes: this.#expected.times };
+      await (this.#worker ??= this.#spawn()).peer.call('follow', state);
       this.#death = '';
       await this.#handOver();
+      void this.#tellDebt();
     });
+  }
+
+  #holdAcknowledgements(reason: 'opening' | 'saving', patienceMs: number, work: Promise<void>): void {
+    const wait: Promise<unknown> = waitAtMost(this.#options.clock, patienceMs, work).then(
+      () => this.#waits.get(reason) === wait && this.#waits.delete(reason),
+    );
+    this.#waits.set(reason, wait);
+  }
+
+  #saveExpected(isWider: boolean): void {
+    this.#inTurn(async () => {
+      // Requests that come during the hand-over may have other times, and then save them in a turn of their own.
+      const { times } = this.#expected;
+      await this.#handOver();
+      await this.#worker?.peer.call('expect', times);
+    });
+    // The other members must know them too, in case this disk is lost.
+    if (isWider)
+      this.#holdAcknowledgements(
+        'saving',
+        answerMsMax,
+        this.#turns.then(() => this.#tellDebt()),
+      );
+  }
+
+  async #tellDebt(): Promise<void> {
+    if (this.#options.start.isMember && this.#worker && this.#state !== 'closed') await this.#debts.tell();
   }
 
   #spawn() {
@@ -180,6 +226,7 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
   async #end(): Promise<void> {
     const worker = this.#worker;
     this.#worker = undefined;
+    this.#debts.stop();
     worker?.peer.close('the forwarding worker has ended');
     await worker?.handle.terminate();
   }
@@ -191,10 +238,10 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
   }
 
   /**
-   * Gets each request that this node has acknowledged, and copies its body. What another Timbala or a command has sent is not forwarded, so
-   * two sites may forward to each other. Never waits, and never throws.
+   * Gets each request that this node has stored, and copies its body at once. It may be acknowledged when this resolves. What another
+   * Timbala or a command has sent is not forwarded, so two sites may forward to each other. Never rejects.
    */
-  takePushed(body: WriteBody, outcome: WriteOutcome, isFromTimbala: boolean): void {
+  async takePushed(body: WriteBody, outcome: WriteOutcome, isFromTimbala: boolean): Promise<void> {
     const { buffer, lengthBytes, version = 1, tenant = defaultTenant } = body;
     for (const entry of this.#entries) {
       if (entry.tenant !== tenant || (entry.pushed && !isFromTimbala)) continue;
@@ -209,6 +256,9 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
       this.#room.add({ ...batch, body: new Uint8Array(buffer, 0, lengthBytes).slice() });
     else this.#room.lose('memory', batch);
     this.#handOverSoon();
+    const isUsual = areUsual(times, queuedMs);
+    if (!isUsual) this.#expected.note(times);
+    await Promise.all([this.#waits.get('opening'), isUsual || this.#waits.get('saving')]);
   }
 
   /** By the clock of the samples. */
@@ -299,6 +349,8 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
   /** To be called when all writes have their response. */
   async stop(): Promise<void> {
     this.#state = 'closed';
+    this.#expected.stop();
+    this.#debts.stop();
     this.flush();
     this.#inTurn(async () => this.#worker?.peer.call('stop', undefined));
     await waitAtMost(this.#options.clock, stopMsMax, this.#turns);
