@@ -24,6 +24,12 @@ import { Terminal } from './support/terminal.ts';
 
 /** The beginnings with which other tests take a command from its page, by `command`. Each stands for one command. */
 const elsewhere: Readonly<Record<string, readonly string[]>> = {
+  'test/forward/site-guides.long.test.ts': [
+    'timbala restore --from=/mnt/backups/site-a',
+    'timbala sync site-b:9080 site-a:9080',
+    'timbala token create north ',
+    'timbala token create all-sites ',
+  ],
   'test/bucket/cluster.ts': ['timbala bucket list', 'timbala bucket remove'],
   'test/bucket/emptied.long.test.ts': [
     'timbala lost list',

@@ -1,6 +1,6 @@
 // /api/v1/admin/tsdb/delete_series, as in Prometheus. In a cluster, a delete also hides matching samples that reach an
 // owner later.
-import { defaultTenant, type Matcher, ofTenants, stemsIn, valueKindLabel } from '../model/index.ts';
+import { defaultTenant, type Matcher, ofTenants, sparingPresence, stemsIn, valueKindLabel } from '../model/index.ts';
 import type { HttpHandler } from '../ports/index.ts';
 import { optionalTimeParameter, type QueryContext } from './call.ts';
 import type { StoredSelectors } from './delete-stems.ts';
@@ -69,5 +69,5 @@ export function deleteParameters(
   const mistaken = ['start', 'end'].find((name) => Number(parameters.get(name)) >= secondsMax);
   if (mistaken) throw invalidParameter(mistaken, 'a number means seconds, and this one is after the year 5000');
   if (endMs < startMs) throw invalidParameter('end', 'end timestamp must not be before start time');
-  return { selectors, startMs, endMs };
+  return { selectors: selectors.map(sparingPresence), startMs, endMs };
 }

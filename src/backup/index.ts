@@ -18,3 +18,4 @@ export { SampleTransfer } from './transfer.ts';
 export { BackupSchedule, type BackupSettings, type ScheduleStatus } from './schedule.ts';
 export { lackingDeletes } from './lacking-deletes.ts';
 export { deleteText } from './open-deletes.ts';
+export { LiveSites, type PresenceReader, savedPresence } from './live-sites.ts';

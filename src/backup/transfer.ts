@@ -5,8 +5,9 @@ import { type Digest, type Matcher, ofTenants, type PieceWindow, ruleState } fro
 import { metadataOfTenant } from '../storage/index.ts';
 import type { Destination, HeardDelete, SpanOrigin, OriginFacts, RememberedDelete, SampleChoice } from './contracts.ts';
 import { type DayProgress, visitDifferingDays } from './differing-days.ts';
+import type { LiveSites } from './live-sites.ts';
 import { distinct, mayConcern, openDeletes, undecided } from './open-deletes.ts';
-import { areEqualDigests, noSamples, overlapMs, subtractDigests } from './spans.ts';
+import { areEqualDigests, lengthOf, noSamples, overlapMs, subtractDigests } from './spans.ts';
 import { withSpan } from './with-span.ts';
 
 /** Leaves the state of rules out, in the form of a skipped delete. */
@@ -26,6 +27,8 @@ export interface TransferOptions {
   readonly withOwnMetrics: boolean;
   /** What becomes of samples that were deleted, and that the origin may still have. Undefined: such a delete is an error. */
   readonly deleted: 'skip' | 'restore' | undefined;
+  /** Undefined: it does not matter whether the destination was scraping too. */
+  readonly liveSites?: LiveSites | undefined;
 }
 
 export interface TransferResult {
@@ -91,6 +94,8 @@ export class SampleTransfer {
     let daysCount = 0;
     let samplesCount = 0;
     let restoredFromMs = Infinity;
+    /** Of the day that was looked at last. */
+    let skipped: readonly RememberedDelete[] = [];
     // First, so that no corrected value is there without the delete that protects it.
     if (this.#handedOn.length > 0) await destination.storeDeletes(this.#handedOn);
     const metadata = await origin.metadata();
@@ -99,10 +104,16 @@ export class SampleTransfer {
       windows: [this.#windows, this.#destinationFacts.windows],
       visited: 'of-first',
       range: this.#choice,
-      mayDiffer: (span) => this.#mayLack(span),
+      mayDiffer: async (span) => {
+        // Live sites differ on every day, and most of those days need not even be compared.
+        const leftOut = lengthOf(span) > dayMs ? [] : await this.#leftOutOf(span);
+        if (leftOut === 'all') return false;
+        skipped = leftOut;
+        return this.#mayLack(span);
+      },
       onProgress: (progress) => onProgress?.({ ...progress, samplesCount }),
       onDay: async (day) => {
-        const storedCount = await this.#store(day, warnings);
+        const storedCount = await this.#store(day, skipped, warnings);
         if (storedCount === 0) return;
         samplesCount += storedCount;
         daysCount++;
@@ -110,6 +121,12 @@ export class SampleTransfer {
       },
     });
     return { daysCount, samplesCount, warnings: [...warnings], unreadable: await destination.settle(restoredFromMs) };
+  }
+
+  async #leftOutOf(day: PieceWindow): Promise<RememberedDelete[] | 'all'> {
+    const { startMs, endMs } = this.#choice;
+    const chosen = { startMs: Math.max(day.startMs, startMs), endMs: Math.min(day.endMs, endMs + 1) };
+    return (await this.#options.liveSites?.skippedIn(chosen, this.#destinationFacts.nowMs)) ?? [];
   }
 
   /** False if the destination has what the origin has in the span, and nothing else but local series. */
@@ -140,10 +157,11 @@ export class SampleTransfer {
     return sent !== undefined && held !== undefined && areEqualDigests(surplus, subtractDigests(sent, held));
   }
 
-  #store(day: PieceWindow, warnings: Set<string>): Promise<number> {
+  #store(day: PieceWindow, skipped: readonly RememberedDelete[], warnings: Set<string>): Promise<number> {
+    const choice = { ...this.#choice, skippedDeletes: [...this.#choice.skippedDeletes, ...skipped] };
     return withSpan(this.#options.origin, day, async (open) => {
       for (const warning of open.warnings) warnings.add(warning);
-      return open.pieces.length === 0 ? 0 : this.#options.destination.store(day, open.pieces, this.#choice);
+      return open.pieces.length === 0 ? 0 : this.#options.destination.store(day, open.pieces, choice);
     });
   }
 }

@@ -214,7 +214,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
       ...times,
       ...deleted,
       ...tenant,
-      mirror: ['', 'copies the series even if A has external labels that they lack, and B has not'],
+      mirror: ['', 'copies all as it is, even if external labels differ, or both sites were scraping'],
       ...keyFileOption,
     },
     parse: (options, environment) => {

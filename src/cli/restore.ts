@@ -8,6 +8,7 @@ import type { TransferAction } from './backup-arguments.ts';
 import { type BackupPorts, openOrigin } from './backup-ports.ts';
 import { restoreDocuments, restoreTokens } from './restore-documents.ts';
 import { demandMirror, tellOfTokens } from './sync-checks.ts';
+import { leftOutText, liveSitesOf } from './sync-live.ts';
 
 export async function transfer(command: TransferAction, ports: BackupPorts): Promise<void> {
   const { startMs, endMs, deleted, tenant } = command;
@@ -17,6 +18,7 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
   const destination = ports.connect(command.httpAddress);
   const origin = await openOrigin(command.origin, ports);
   const withOwnMetrics = command.action === 'restore';
+  const liveSites = await liveSitesOf(command, origin, ports);
   const prepared = await SampleTransfer.prepare({
     origin,
     destination,
@@ -26,6 +28,7 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
     endMs,
     withOwnMetrics,
     deleted,
+    liveSites,
   });
   await demandMirror(command, selectors, ports);
   await restoreTokens(command, origin, destination, ports);
@@ -58,9 +61,10 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
       `${hidesCorrections ? `Sent ${what} to` : `Stored ${what} in`} ${destination.place}, from ${origin.place}.\n`,
     );
   } else {
-    const why = selectors.length > 0 || tenant ? ', or no series matches' : '';
+    const why = `${liveSites?.leftOut.length ? ', or its own' : ''}${selectors.length > 0 || tenant ? ', or no series matches' : ''}`;
     print(`Nothing was stored: ${destination.place} has the chosen samples of ${origin.place} already${why}.\n`);
   }
+  if (liveSites) print(leftOutText(liveSites, ports.clock.nowMs()));
   await restoreDocuments(command, origin, destination, ports);
   if (command.action === 'sync' && selectors.length === 0 && !tenant) await tellOfTokens(origin, destination, ports);
   if (unreadable.length > 0) {

@@ -1,7 +1,7 @@
 // What `timbala sync` checks besides samples. It copies series as they are stored, so it suits a mirror of its source. A site that is fed
 // by forwarding has the same series with the source's external labels, and a hub would merge the series of its sites.
 import { type StoredToken, tokensIn } from '../access/index.ts';
-import { errorText, fallBackTo, hasCode, reportIfBug, TimbalaError } from '../base/index.ts';
+import { dayMs, errorText, fallBackTo, hasCode, reportIfBug, TimbalaError } from '../base/index.ts';
 import type { SpanOrigin } from '../backup/index.ts';
 import { tokenOfName } from '../documents/index.ts';
 import { Labels, Matcher, ownJob, ruleState } from '../model/index.ts';
@@ -15,25 +15,31 @@ import { documentsOf } from './restore-documents.ts';
 type Selector = readonly Matcher[];
 
 const examplesMax = 200;
+const relativesMax = 50_000;
 const copied = [
   new Matcher('job', '!=', ownJob),
   ...ruleState.map(({ name, value }) => new Matcher(name, '!~', value)),
 ];
 const anySeries = [new Matcher('__name__', '=~', '.+')];
+const onlyUp = [new Matcher('__name__', '=', 'up')];
 
 /** `selectors`: those of the command. Throws LABELS_DIFFER. If a side does not tell, it only warns. */
 export async function demandMirror(
   command: TransferAction,
   selectors: readonly Selector[],
-  { tell }: BackupPorts,
+  { clock, tell }: BackupPorts,
 ): Promise<void> {
   const { origin, tenant } = command;
   if (command.action !== 'sync' || command.isMirror || typeof origin !== 'string') return;
   try {
     const [source, destination] = [await tenantNode({ httpAddress: origin, tenant }), await tenantNode(command)];
-    const lacking = await unstoredLabels(source, destination, selectors, command);
-    if (lacking.size === 0) return;
-    const what = `${source.url} has the external labels ${lacking}, which its stored series lack, and ${destination.url} is not its mirror`;
+    const sites = await sitesOf(source, destination);
+    const lacking = await unstoredLabels(sites, selectors, command);
+    const twins = lacking.size > 0 ? undefined : await findTwins(sites, selectors, clock.nowMs());
+    if (lacking.size === 0 && !twins) return;
+    const what = twins
+      ? `${source.url} has ${twins[0]}, and ${destination.url} has it as ${twins[1]}`
+      : `${source.url} has the external labels ${lacking}, which its stored series lack, and ${destination.url} is not its mirror`;
     throw new TimbalaError(
       'LABELS_DIFFER',
       `${what}. A sync would double the series that are forwarded, or merge them with another site's. Nothing was sent.\n` +
@@ -46,20 +52,80 @@ export async function demandMirror(
   }
 }
 
+interface SyncedSites {
+  readonly source: AskedNode;
+  readonly destination: AskedNode;
+  /** The external labels of each, without those that the destination hides. */
+  readonly ofSource: Labels;
+  readonly ofDestination: Labels;
+}
+
+async function sitesOf(source: AskedNode, destination: AskedNode): Promise<SyncedSites> {
+  const { names: hidden } = ReplicaLabels.withPods(await replicaLabelsOf(destination));
+  const externalOf = async (node: AskedNode): Promise<Labels> =>
+    Labels.of((await askApi<ForwardedLabels>(node, 'status/forwarding')).externalLabels).without(...hidden);
+  return { source, destination, ofSource: await externalOf(source), ofDestination: await externalOf(destination) };
+}
+
+/**
+ * A series of the source, and the same one with more or fewer external labels, which only the destination has. `up` may have a label that
+ * pushed series lack, so each side gives examples with and without each label.
+ */
+async function findTwins(
+  sites: SyncedSites,
+  selectors: readonly Selector[],
+  nowMs: number,
+): Promise<readonly [Labels, Labels] | undefined> {
+  const { source, destination } = sites;
+  const pairs = [...sites.ofSource.entries(), ...sites.ofDestination.entries()];
+  const external = [...new Map(pairs.map((pair) => [JSON.stringify(pair), pair])).values()];
+  const bareOf = (labels: Labels): Labels =>
+    labels.filter((name) => !external.some((pair) => pair[0] === name && pair[1] === labels.get(name)));
+  const isChosen = (labels: Labels): boolean =>
+    selectors.length === 0 || selectors.some((matchers) => matchers.every((each) => each.matchesLabels(labels)));
+  const kinds = external.flatMap(([name, value]) =>
+    ['', value].map((each) => [new Matcher(name, '=', each), ...copied]),
+  );
+  for (const node of [source, destination]) {
+    for (const kind of kinds) {
+      for (const chosen of node === source && selectors.length > 0 ? selectors : [anySeries, onlyUp]) {
+        const find = (range: [string, string][]) => seriesAt(node, [[...chosen, ...kind]], range);
+        const recent = await find([['start', new Date(nowMs - dayMs).toISOString()]]);
+        const examples = recent.length > 0 ? recent : await find([]);
+        if (examples.length === 0) continue;
+        const relatives = examples.map((labels) =>
+          bareOf(labels)
+            .entries()
+            .map(([name, value]) => new Matcher(name, '=', value)),
+        );
+        const sent = await seriesAt(source, relatives, [], relativesMax);
+        const sentKeys = new Set(sent.map((labels) => labels.key()));
+        const sentByBare = Map.groupBy(sent.filter(isChosen), (labels) => bareOf(labels).key());
+        for (const held of await seriesAt(destination, relatives, [], relativesMax)) {
+          const twin = sentByBare
+            .get(bareOf(held).key())
+            ?.find((each) => adds(each, held, sites.ofSource) || adds(held, each, sites.ofDestination));
+          // A list that was cut off does not show that the source lacks a series.
+          if (twin && !sentKeys.has(held.key()) && sent.length < relativesMax) return [twin, held];
+        }
+      }
+    }
+  }
+  return undefined;
+}
+
+/** Whether `more` is `some` with further labels. A value other than that in the `external` labels of its site makes it another site's. */
+const adds = (some: Labels, more: Labels, external: Labels): boolean =>
+  some.entries().every(([name, value]) => more.get(name) === value) &&
+  external.entries().every(([name, value]) => some.has(name) || [value, ''].includes(more.get(name)));
+
 /** The external labels of the source that its series lack. Empty if the destination has the same, or some of these series. */
 async function unstoredLabels(
-  source: AskedNode,
-  destination: AskedNode,
+  { source, destination, ofSource, ofDestination }: SyncedSites,
   selectors: readonly Selector[],
   { startMs, endMs }: TransferAction,
 ): Promise<Labels> {
-  const externalOf = async (node: AskedNode): Promise<Labels> =>
-    Labels.of((await askApi<ForwardedLabels>(node, 'status/forwarding')).externalLabels);
-  const all = await externalOf(source);
-  if (all.size === 0) return all;
-  const { names: hidden } = ReplicaLabels.withPods(await replicaLabelsOf(destination));
-  const ofDestination = await externalOf(destination);
-  const differing = all.without(...hidden).filter((name) => ofDestination.get(name) !== all.get(name));
+  const differing = ofSource.filter((name) => ofDestination.get(name) !== ofSource.get(name));
   if (differing.size === 0) return differing;
   const range = Object.entries({ start: startMs, end: endMs }).flatMap(([name, timeMs]): [string, string][] =>
     Number.isFinite(timeMs) ? [[name, new Date(timeMs).toISOString()]] : [],
@@ -71,7 +137,7 @@ async function unstoredLabels(
       range,
     );
   // `up` shows whether scraped series get the labels. Pushed series and the results of rules never do.
-  let examples = await find(selectors.length > 0 ? selectors : [[new Matcher('__name__', '=', 'up')]]);
+  let examples = await find(selectors.length > 0 ? selectors : [onlyUp]);
   if (examples.length === 0 && selectors.length === 0) examples = await find([anySeries]);
   const lacking = differing.filter((name) => examples.some((labels) => !labels.has(name)));
   const absent = lacking.entries().map(([name]) => name);
@@ -85,8 +151,13 @@ async function unstoredLabels(
   return found.some((labels) => bare.some((other) => other.equals(labels))) ? Labels.empty : lacking;
 }
 
-async function seriesAt(node: AskedNode, selectors: readonly Selector[], range: [string, string][]): Promise<Labels[]> {
-  const form = new URLSearchParams([['limit', `${examplesMax}`], ...range]);
+async function seriesAt(
+  node: AskedNode,
+  selectors: readonly Selector[],
+  range: [string, string][],
+  limit = examplesMax,
+): Promise<Labels[]> {
+  const form = new URLSearchParams([['limit', `${limit}`], ...range]);
   for (const matchers of selectors) form.append('match[]', `{${matchers.join()},__ignore_usage__=""}`);
   return (await askApi<Record<string, string>[]>(node, 'series', form)).map(Labels.of);
 }

@@ -16,6 +16,7 @@ export {
 } from './asked-node.ts';
 export { credentialsOf } from './credentials.ts';
 export { exportNodeAt } from './export-node.ts';
+export { presenceAt } from './presence.ts';
 export { connectRunning } from './running-store.ts';
 export { tenantNode, tenantsAt } from './tenant-node.ts';
 export { type Environment, httpAddressVariable, keyFileNames, tlsVariables, tokenVariables } from './variables.ts';

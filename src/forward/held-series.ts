@@ -1,7 +1,7 @@
 // Chooses among the stored series those that `timbala forward` sends, and holds them in memory.
 import { utf8Text } from '../base/index.ts';
 import { isRuleState } from '../documents/index.ts';
-import { Labels, ownJob } from '../model/index.ts';
+import { Labels, ownJob, presenceName } from '../model/index.ts';
 import { encodeLabelFields, type StreamedSeries } from '../wire/index.ts';
 import type { PrometheusChunk } from '../wire/prometheus-chunks/index.ts';
 
@@ -30,7 +30,7 @@ export async function holdSeries(
   const scraped = new Set<string>();
   for await (const { labels: pairs, chunks } of answer) {
     const labels = new Labels(pairs.flat().map(utf8Text));
-    if (isRuleState(labels.metricName)) continue;
+    if (isRuleState(labels.metricName) || labels.metricName === presenceName) continue;
     const instance = !withOwnMetrics && labels.get('job') === ownJob ? labels.get('instance') : '';
     if (instance && labels.metricName === signOfScrape) scraped.add(instance);
     held.push({

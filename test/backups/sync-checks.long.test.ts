@@ -33,9 +33,26 @@ test('a sync that would double forwarded series is refused, and one that has run
   );
   assert.match(await timbala(['sync', edge, hub, '{job="shop"}'], 1), /LABELS_DIFFER/);
   assert.equal(await seriesCountAt(hub), 1);
-  await timbala(['sync', edge, hub, '--mirror']);
+  const mirror = await site(t);
+  await timbala(['sync', edge, mirror, '--mirror']);
   await write(edge, up({}, timeMs + 1));
-  assert.match(await timbala(['sync', edge, hub]), /^Stored 2 samples/);
+  assert.match(await timbala(['sync', edge, mirror]), /^Stored 2 samples/);
+});
+
+test('with equal external labels, a series that has more or fewer of them stops a sync in both directions', async (t) => {
+  const external = { cluster: 'eu', region: 'west' };
+  const [first, second] = [await site(t, external), await site(t, external)];
+  const pushed = (more: object = {}) => oneSample({ __name__: 'orders', job: 'shop', ...more }, timeMs, 1);
+  // Scraped series are stored with the labels, and only pushed ones get them on the way.
+  await write(first, up(external), pushed());
+  await write(second, up(external), pushed(external));
+  assert.match(
+    await timbala(['sync', first, second], 1),
+    /LABELS_DIFFER: .* has orders\{job="shop"\}, and .* as orders\{cluster="eu"/,
+  );
+  assert.match(await timbala(['sync', second, first], 1), /LABELS_DIFFER: .* as orders\{job="shop"\}/);
+  assert.equal(await seriesCountAt(second), 2);
+  await timbala(['sync', first, second, 'up']);
 });
 
 test('a site with the same external labels is a mirror, and stored ones keep sites apart', async (t) => {

@@ -11,7 +11,7 @@ import {
   tenantLabel,
   type Tenants,
 } from '../../model/index.ts';
-import { type CompactorReport, matchersOfEntry } from '../../storage/index.ts';
+import { type CompactorReport, writtenMatchersOf } from '../../storage/index.ts';
 
 /** By selector. Of entries with the same matchers, in whatever order, only the shortest is left. */
 export function keepEntriesOf(limits: Limits | undefined): KeepEntry[] {
@@ -30,7 +30,7 @@ export function keepEntriesOf(limits: Limits | undefined): KeepEntry[] {
 }
 
 export function shownKeep(entry: KeepEntry): ShownKeep {
-  const matchers = matchersOfEntry(entry);
+  const matchers = writtenMatchersOf(entry);
   const ofTenant = matchers.find(({ name }) => name === tenantLabel);
   const own = matchers.filter((matcher) => matcher !== ofTenant);
   return {

@@ -1,7 +1,7 @@
 // The messages between the main thread and the rules worker.
 import type { BackfillPart, PreviewedPart } from '../../api/index.ts';
 import type { DocumentChange } from '../../documents/index.ts';
-import type { PlainSelector, Tenants } from '../../model/index.ts';
+import type { PlainSelector, Tenants, SiteWork } from '../../model/index.ts';
 import type { HttpAnswer } from '../../ports/index.ts';
 import type { AlertQueue, DocumentText, Duty, RuleFileText } from '../../rules/index.ts';
 import type { AlertingSettings } from '../../rules/settings/index.ts';
@@ -65,6 +65,8 @@ export type RulesHandlers = {
   readonly usesUsualOffset: (tenants: Tenants) => boolean;
   /** What the rules of each tenant read. */
   readonly selectors: () => Map<string, PlainSelector[]>;
+  /** The recording rules. */
+  readonly work: () => SiteWork[];
   readonly backfill: (order: BackfillOrder) => Promise<BackfillPart | PreviewedPart>;
   /** Resolves when the series of the rules that were removed until now need nothing more. */
   readonly removalsEnded: () => Promise<void>;

@@ -1,4 +1,5 @@
 // The messages between the main thread and the scrape worker.
+import type { SiteWork } from '../../model/index.ts';
 import type { Problem, TargetQuestion, TargetReport } from '../../api/index.ts';
 import type { ClusterView } from '../../scrape/index.ts';
 import type { ScrapeJob } from '../../scrape/settings/index.ts';
@@ -35,6 +36,8 @@ export type ScrapeHandlers = {
   readonly problems: () => Problem[];
   /** The names of the jobs with a target that other members could scrape too. */
   readonly sharedJobs: () => string[];
+  /** Each value of the label `job` that a target has. */
+  readonly work: () => SiteWork[];
   readonly stop: () => Promise<void>;
 };
 

@@ -40,6 +40,15 @@ export async function startScrapeRole({ ports, channel, start }: RoleContext): P
       [...scraper.pools].flatMap(([name, { targets }]) =>
         targets.values().some(({ isLocal }) => !isLocal) ? name : [],
       ),
+    work() {
+      const jobs = new Map<string, Set<string>>();
+      for (const { targets } of scraper.pools.values())
+        for (const { tenant, labels } of targets.values())
+          jobs.getOrInsertComputed(tenant, () => new Set()).add(labels.get('job'));
+      return [...jobs].flatMap(([tenant, names]) =>
+        Array.from(names, (name) => ({ tenant, kind: 'job' as const, name })),
+      );
+    },
     stop: () => scraper.stop(),
   };
   const main = new RpcPeer<ScrapeListener>(channel, handlers);
