@@ -4,8 +4,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { dayMs, hourMs, minuteMs, present, secondMs, sumOf } from '../src/base/index.ts';
-import { directorySource, importBlock, Kinds, planImport } from '../src/import/index.ts';
-import { NodeDisk } from '../src/node/index.ts';
+import { connectRunning } from '../src/client/index.ts';
+import { directorySource } from '../src/import/index.ts';
+import { NodeDisk, SystemClock, SystemRandom } from '../src/node/index.ts';
+import { sendBlocks } from '../test/fixtures/import/requests.ts';
 import { tokenCommand } from '../test/fixtures/server/tokens.ts';
 import { LocalCluster } from '../test/support/local-cluster.ts';
 import { removeDirectory, ServerProcess } from '../test/support/processes.ts';
@@ -33,6 +35,8 @@ const scenarios: readonly Scenario[] = [
   { ...usual, name: 'three members', nodesCount: 3 },
   { ...usual, name: 'short series', targetsCount: 333, intervalMs: 15 * minuteMs, blocksCount: 6 },
   { ...long, name: 'long blocks with external labels', externalLabels },
+  { ...long, name: 'downsampled to five minutes', targetsCount: 3, externalLabels, resolutionMs: 5 * minuteMs },
+  { ...long, name: 'downsampled to hours', targetsCount: 3, externalLabels, resolutionMs: hourMs },
   {
     ...usual,
     name: 'many generations',
@@ -130,6 +134,8 @@ class ImportRun {
       const samplesCount = this.#samplesCount;
       this.#add('CPU time', 'ns', way, ((cpuSeconds() - before + command.cpuSeconds) * 1e9) / samplesCount);
       this.#add('samples a second', 'M/s', way, samplesCount / commandSeconds / 1e6);
+      if (this.#scenario.resolutionMs && route === 'pieces')
+        this.#add('disk', 'B', way, (await this.#storedBytes(url)) / samplesCount);
       const { generationsCount, mergedCount } = countsIn(present(nodes[0], 'a node'));
       if (!memory) return;
       this.#add('generations', '', way, generationsCount);
@@ -140,17 +146,17 @@ class ImportRun {
     }
   }
 
+  async #storedBytes(url: string): Promise<number> {
+    const { windows } = await connectRunning(url, new SystemClock(), new SystemRandom()).facts();
+    return sumOf(windows, (window) => (window.startMs === startMs ? window.sizeBytes : 0));
+  }
+
   async measurePeer(peer: Peer): Promise<void> {
     const source = directorySource(new NodeDisk(this.#blocks));
-    const [kinds, window] = [new Kinds({ counter: [], gauge: [] }), { startMs: -Infinity, endMs: Infinity }];
     await withServer(this.#options, peer, async (server) => {
       await server.quiet(quietTimeoutMs);
       const before = server.cpuSeconds();
-      const sending = {
-        send: async (body: Uint8Array) => void (await send(server.url, [{ shard: 0, samplesCount: 0, body }])),
-      };
-      for (const planned of planImport(source.tree, { labels: [], replicaLabels: [] }).blocks)
-        await importBlock(source, { planned, window }, kinds, sending);
+      await sendBlocks(source, async (body) => void (await send(server.url, [{ shard: 0, samplesCount: 0, body }])));
       await peer.compact(server.url);
       await server.quiet(quietTimeoutMs);
       const way = { name: peer.name, checkout: '', route: 'remote write' } as const;
@@ -184,8 +190,10 @@ export async function benchImport(
     progress(`${scenario.name}: writing blocks`);
     using run = new ImportRun(options, scenario, measurements);
     if (withRestore) await run.prepare();
-    for (const way of turns(scenario.name, options.rounds, ways)) await run.measure(way);
-    const peers = scenario.nodesCount > 1 ? [] : options.peers;
+    // Earlier releases make one sample of a downsampled window, so their time would not compare.
+    const own = ways.filter(({ name }) => name === 'timbala' || !scenario.resolutionMs);
+    for (const way of turns(scenario.name, options.rounds, own)) await run.measure(way);
+    const peers = scenario.nodesCount > 1 || scenario.resolutionMs ? [] : options.peers;
     for (const peer of turns(scenario.name, options.rounds, peers)) await run.measurePeer(peer);
   }
   return measurements.rows();

@@ -58,7 +58,7 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|scrape|disco
        npm run bench -- breadth [--scenario='large, head: series'] [--only=timbala,before] [options]
        npm run bench -- small [--scenario='one series|write'] [options]
        npm run bench -- rules [--scenario='groups|pods|optimizations'] [options]
-       npm run bench -- import [--scenario='one node|three|short|long|generations'] [options]
+       npm run bench -- import [--scenario='one node|three|short|long|downsampled|generations'] [options]
        npm run bench -- proof [--scenario='one day|series|days'] [options]
        npm run bench -- day [--scenario=large] [options]
        npm run bench -- capacity [--series=N] [--scrapes=N] [--node-option=OPTION]… [options]

@@ -5,6 +5,7 @@ import { BlockWriter } from '../../src/export/tsdb/block-writer.ts';
 import { SampleBuffer } from '../../src/model/index.ts';
 import { NodeDisk } from '../../src/node/index.ts';
 import { FloatChunkEncoder } from '../../src/wire/prometheus-chunks/index.ts';
+import { downsampledFloats } from '../../test/fixtures/import/downsampling.ts';
 import { labelsOfSeries, seriesPerTarget, Target } from './target.ts';
 
 export interface BlockLoad {
@@ -15,12 +16,29 @@ export interface BlockLoad {
   /** A multiple of the interval. */
   readonly blockMs: number;
   readonly blocksCount: number;
+  /** If it is given, the blocks are downsampled to windows of this length, as by Thanos. */
+  readonly resolutionMs?: number;
   readonly externalLabels?: Readonly<Record<string, string>> | undefined;
 }
 
-/** Returns the number of samples. */
+const windowsPerChunk = 120;
+
+function downsampledChunks(
+  { timestampsMs, values }: SampleBuffer,
+  count: number,
+  perWindow: number,
+  resolutionMs: number,
+) {
+  const raw = Array.from({ length: count }, (_, i) => [timestampsMs[i] as number, values[i] as number] as const);
+  const perChunk = windowsPerChunk * perWindow;
+  return Array.from({ length: Math.ceil(count / perChunk) }, (_, i) =>
+    downsampledFloats(raw.slice(i * perChunk, (i + 1) * perChunk), resolutionMs),
+  );
+}
+
+/** Returns the number of samples, which downsampled blocks stand for too. */
 export function writeBlocks(directory: string, load: BlockLoad): number {
-  const { seed, targetsCount, intervalMs, blockMs, blocksCount, externalLabels } = load;
+  const { seed, targetsCount, intervalMs, blockMs, blocksCount, externalLabels, resolutionMs } = load;
   mkdirSync(directory, { recursive: true });
   const [disk, encoder, scrapesCount] = [new NodeDisk(directory), new FloatChunkEncoder(), blockMs / intervalMs];
   const targets = Array.from({ length: targetsCount }, (_, index) => {
@@ -41,10 +59,9 @@ export function writeBlocks(directory: string, load: BlockLoad): number {
         }
       }
       for (const [series, buffer] of buffers.entries()) {
-        const chunks = Array.from(encoder.chunks(buffer, 0, scrapesCount), (chunk) => ({
-          ...chunk,
-          data: chunk.data.slice(),
-        }));
+        const chunks = resolutionMs
+          ? downsampledChunks(buffer, scrapesCount, resolutionMs / intervalMs, resolutionMs)
+          : Array.from(encoder.chunks(buffer, 0, scrapesCount), (chunk) => ({ ...chunk, data: chunk.data.slice() }));
         const own = labels[series] ?? [];
         added.push({ key: own.flat().join('\0'), add: () => writer.add(own, chunks) });
       }
@@ -55,9 +72,11 @@ export function writeBlocks(directory: string, load: BlockLoad): number {
   }
   for (const name of externalLabels ? readdirSync(directory) : []) {
     const path = join(directory, name, 'meta.json');
+    const meta = JSON.parse(readFileSync(path, 'utf8'));
+    if (resolutionMs) meta.stats.numSamples = (meta.stats.numSeries * blockMs) / resolutionMs;
     writeFileSync(
       path,
-      JSON.stringify({ ...JSON.parse(readFileSync(path, 'utf8')), thanos: { labels: externalLabels } }),
+      JSON.stringify({ ...meta, thanos: { labels: externalLabels, downsample: { resolution: resolutionMs } } }),
     );
   }
   return targetsCount * seriesPerTarget * scrapesCount * blocksCount;

@@ -18,6 +18,7 @@ import {
   type QueryContext,
   timeParameter,
 } from './call.ts';
+import { boundWarnings } from './bound-warnings.ts';
 import { ApiError, invalidParameter } from './errors.ts';
 import { labelsJson } from './chunk-writer.ts';
 import { badGoBoolean, goBoolean } from './parameters.ts';
@@ -45,7 +46,8 @@ export async function answerQuery(context: QueryContext, call: ApiCall): Promise
     explainWith: explainParameter(context, call),
   };
   const result = await context.engine.instantQuery(query, context.view, control, context.others);
-  return answer(context, call, result, limit, startedMs);
+  const hints = await boundWarnings(context, query.text, { startMs: timeMs, endMs: timeMs }, control);
+  return answer(context, call, result, limit, startedMs, hints);
 }
 
 export async function answerQueryRange(context: QueryContext, call: ApiCall): Promise<AnswerChunks> {
@@ -54,7 +56,7 @@ export async function answerQueryRange(context: QueryContext, call: ApiCall): Pr
   const control = call.control(timeoutParameter(context, call));
   const startedMs = context.monotonicMs();
   const result = await context.engine.rangeQuery(query, context.view, control, context.others);
-  return answer(context, call, result, limit, startedMs);
+  return answer(context, call, result, limit, startedMs, await boundWarnings(context, query.text, query, control));
 }
 
 /** Evaluates some steps of a call that another thread answers. */
@@ -94,9 +96,10 @@ function answer(
   result: QueryResult,
   limit: number | undefined,
   startedMs: number,
+  hints: readonly string[],
 ): AnswerChunks {
   const stats = call.parameters.get('stats');
-  const warnings = [...completeness(context, call), ...result.warnings];
+  const warnings = [...completeness(context, call), ...result.warnings, ...hints];
   if (stats !== '' && stats !== 'true' && stats !== 'all') {
     const what = `value ${JSON.stringify(stats)} for parameter "stats" is deprecated`;
     warnings.push(`${what} and will be rejected in the next major release, use "true" or "all"`);

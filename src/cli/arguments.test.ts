@@ -166,7 +166,7 @@ test('the help lists every option', () => {
 });
 
 test('an import has a directory or a file, and external labels', () => {
-  const command = parseArguments(['import', 'data', '--label=a=b=c', '--label', 'd=', '--after=X', '--dry-run'], {
+  const command = parseArguments(['import', 'data', '--label=a=b=c', '--label', 'd=', '--only=x=y', '--dry-run'], {
     TIMBALA_HTTP_ADDR: 'https://node:9080',
   });
   assert.equal(command.kind, 'import');
@@ -182,7 +182,10 @@ test('an import has a directory or a file, and external labels', () => {
       ['a', 'b=c'],
       ['d', ''],
     ],
-    after: 'X',
+    only: [['x', 'y']],
+    range: { startMs: -Infinity, endMs: Infinity },
+    normalizesBounds: false,
+    receiptPath: undefined,
     isDryRun: true,
   });
   assert.ok(Object.values(reading).every((option) => option === undefined));

@@ -1,13 +1,7 @@
 // Options of `timbala import`.
 import { errorMessage } from '../base/index.ts';
-import {
-  decimalSigns,
-  escapeStyles,
-  type KindChoices,
-  textFormatNames,
-  type TextReading,
-  timeUnits,
-} from '../import/index.ts';
+import { decimalSigns, escapeStyles, textFormatNames, type TextReading, timeUnits } from '../import/index.ts';
+import type { ImportOrder } from '../import/storing/index.ts';
 import { compileRegex } from '../model/index.ts';
 import type { ObjectPlace } from '../ports/index.ts';
 import { type CommandOptions, httpAddressOption, parserOf } from './command-options.ts';
@@ -16,24 +10,23 @@ import { objectOptions, objectPlace } from './object-options.ts';
 import { timeOption } from './time-option.ts';
 
 /** Brings samples into a running node. */
-export interface ImportCommand {
+export interface ImportCommand extends ImportOrder {
   readonly kind: 'import';
   /** The data directory of a Prometheus, a bucket, or a text file. `-` is standard input. */
   readonly path: string;
   /** Defined if `path` is a URL. */
   readonly bucket: ObjectPlace | undefined;
-  readonly httpAddress: string;
-  readonly tenant?: string | undefined;
-  readonly labels: readonly (readonly [name: string, value: string])[];
-  /** Skips blocks up to this one, because an earlier import has sent them. */
-  readonly after: string;
-  /** Which metrics of downsampled blocks are counters or gauges, whatever they look like. */
-  readonly kinds: KindChoices;
-  /** Reads everything, but sends nothing. */
-  readonly isDryRun: boolean;
+  readonly receiptPath: string | undefined;
   /** Options for what a text file itself does not say. */
   readonly reading: TextReading & { readonly time?: number | 'now' | undefined };
 }
+
+const pairsOf = (options: CommandOptions, flag: string): [name: string, value: string][] =>
+  options.all(flag).map((given) => {
+    const [, name, value] = /^([^=]+)=(.*)$/s.exec(given) ?? [];
+    if (name === undefined || value === undefined) throw options.refuse(`--${flag}=${given} has no NAME=VALUE`);
+    return [name, value];
+  });
 
 function patternsOf(options: CommandOptions, name: string): readonly string[] {
   for (const pattern of options.all(name)) {
@@ -61,7 +54,11 @@ export const parseImportCommand = parserOf<ImportCommand>({
     'http-addr': httpAddressOption,
     ...tenantOption,
     'dry-run': ['', 'reads and checks everything, and sends nothing'],
-    after: ['BLOCK', 'continues an interrupted import of a directory or a bucket after this block'],
+    'normalize-bounds': ['', 'spells le and quantile as Prometheus 3 does, 1 as 1.0; for the data of Prometheus 2'],
+    start: ['TIME', 'leaves out the samples before this time, such as 2024-01-31T13:00:00Z'],
+    end: ['TIME', 'leaves out the samples after this time'],
+    only: ['NAME=VALUE', 'imports only the blocks with this external label; can be repeated'],
+    receipt: ['FILE', 'notes the blocks that are stored in this file, so that the next run skips them'],
     counter: ['REGEX', 'in downsampled blocks of Thanos, metrics with these names are counters; can be repeated'],
     gauge: ['REGEX', 'the same for gauges'],
     ...objectOptions,
@@ -85,11 +82,8 @@ export const parseImportCommand = parserOf<ImportCommand>({
     'column-label': ['LABEL', 'CSV with a column for each series: the label that gets the column names as values'],
   },
   parse(options) {
-    const labels = options.all('label').map((given): [string, string] => {
-      const [, name, value] = /^([^=]+)=(.*)$/s.exec(given) ?? [];
-      if (name === undefined || value === undefined) throw options.refuse(`--label=${given} has no NAME=VALUE`);
-      return [name, value];
-    });
+    const range = { startMs: timeOption(options, 'start') ?? -Infinity, endMs: timeOption(options, 'end') ?? Infinity };
+    if (range.startMs > range.endMs) throw options.refuse('--start lies after --end');
     const [path, ...more] = options.words;
     if (path === undefined || more.length > 0)
       throw options.refuse(`${options.words.length} directories or files are named`);
@@ -99,8 +93,11 @@ export const parseImportCommand = parserOf<ImportCommand>({
       bucket: /^\w+:\/\//.test(path) ? objectPlace(path, options) : undefined,
       httpAddress: options.httpAddress,
       tenant: tenantOf(options),
-      labels,
-      after: options.one('after') ?? '',
+      labels: pairsOf(options, 'label'),
+      only: pairsOf(options, 'only'),
+      range,
+      normalizesBounds: options.has('normalize-bounds'),
+      receiptPath: options.one('receipt'),
       kinds: { counter: patternsOf(options, 'counter'), gauge: patternsOf(options, 'gauge') },
       isDryRun: options.has('dry-run'),
       reading: {

@@ -1,21 +1,31 @@
 // What this machine offers to an import that makes pieces: threads, and a temporary directory for each.
 import { extname } from 'node:path';
-import type { PieceMachine } from '../import/pieces/index.ts';
+import { errorText, reportIfBug } from '../base/index.ts';
+import type { ImportMachine } from '../import/storing/index.ts';
 import { loadKernels, memoryBytes, NodeDisk, processorsCount, scratchDirectory, ThreadWorkers } from '../node/index.ts';
 import type { ImportThreadStart } from './import-worker.ts';
 
-export async function openImportMachine(kernelDirectory: URL): Promise<PieceMachine> {
+export async function openImportMachine(kernelDirectory: URL): Promise<ImportMachine> {
   const workers = new ThreadWorkers(new URL(`import-worker${extname(import.meta.url)}`, import.meta.url));
-  const [modules, root] = [await loadKernels(kernelDirectory, ['pages', 'wire']), scratchDirectory()];
-  const scratch = new NodeDisk(root);
+  const modules = await loadKernels(kernelDirectory, ['pages', 'wire']);
+  let root = '';
+  let obstacle: string | undefined;
+  try {
+    root = scratchDirectory();
+  } catch (error) {
+    reportIfBug(error);
+    obstacle = errorText(error);
+  }
   let threadsCount = 0;
   return {
+    modules,
+    obstacle,
     processorsCount: processorsCount(),
     memoryBytes: memoryBytes(),
-    freeBytes: scratch.freeBytes(),
+    freeBytes: obstacle ? 0 : new NodeDisk(root).freeBytes(),
     spawn() {
       const name = String(++threadsCount);
-      scratch.makeDirectory(name);
+      new NodeDisk(root).makeDirectory(name);
       const start: ImportThreadStart = { directory: `${root}/${name}`, modules };
       return { worker: workers.spawn('import', start), disk: new NodeDisk(start.directory) };
     },

@@ -21,7 +21,7 @@ import { freePorts } from '../../test/support/ports.ts';
 import { removeDirectory, temporaryDirectory } from '../../test/support/processes.ts';
 import { dayMs, errorMessage, hourMs, SeededRandom, sumOf, TimbalaError, timeText } from '../base/index.ts';
 import { directorySource } from '../import/index.ts';
-import type { PieceMachine } from '../import/pieces/index.ts';
+import type { ImportMachine } from '../import/storing/index.ts';
 import { SystemClock } from '../node/index.ts';
 import type { Disk } from '../ports/index.ts';
 import { parseArguments } from './arguments.ts';
@@ -107,7 +107,7 @@ class Target {
     await until(isRefused, 'the retention of the limits applies');
   }
 
-  async import(disk: Disk, user: User, tenant: string, change?: (machine: PieceMachine) => PieceMachine) {
+  async import(disk: Disk, user: User, tenant: string, change?: (machine: ImportMachine) => ImportMachine) {
     const command = parseArguments(['import', 'x', `--http-addr=${this.#address(user)}`, `--tenant=${tenant}`], {});
     assert.equal(command.kind, 'import');
     let told = '';
@@ -168,7 +168,7 @@ for (const [nodesCount, seeds] of [
       await putSeededBlocks(disk, seed, todayMs - ageMs);
       const before = target.samplesInPieces;
       const written = await target.import(disk, 'importer', `written-${seed}`);
-      assert.match(written.told, /Blocks go by remote write.*needs the role admin/);
+      assert.match(written.told, /Blocks go by remote write.*need the role admin/);
       assert.equal(target.samplesInPieces, before);
       const pieces = await target.import(disk, 'admin', `pieces-${seed}`);
       assert.ok(target.samplesInPieces > before, pieces.told);
@@ -191,15 +191,16 @@ const noisyCount = 7000 * 30;
 /** A part grows by tiles of some thousand series, so little room cuts this block into several pieces. */
 function noisyBlock(): Disk {
   const [disk, random] = [new SimDisk(), new SeededRandom(1)];
-  const samples = (): TestSample[] => Array.from({ length: 30 }, (_, i) => [windowStartMs + i * dayMs, random.float()]);
+  const samples = (): TestSample[] =>
+    Array.from({ length: 30 }, (_, i) => [windowStartMs + 8 * i * hourMs, random.float()]);
   const series = Array.from(
     { length: 7000 },
     (_, id) => [{ __name__: 'noise', id: `${id}` }, floatChunk(samples())] as const,
   );
-  putBlock(disk, { startMs: windowStartMs, endMs: windowStartMs + 30 * dayMs, series });
+  putBlock(disk, { startMs: windowStartMs, endMs: windowStartMs + 10 * dayMs, series });
   return disk;
 }
-const littleRoom = (machine: PieceMachine): PieceMachine => ({ ...machine, freeBytes: 400_000 });
+const littleRoom = (machine: ImportMachine): ImportMachine => ({ ...machine, freeBytes: 400_000 });
 
 test('the pieces of one import are not merged, and the audit log has the import', async (t) => {
   const target = await Target.start(t, 1);
@@ -246,25 +247,39 @@ test('a window that has other samples in one day goes as pieces in all other day
   putBlock(other, { startMs: timeMs, endMs: timeMs + hourMs, series });
   await target.import(other, 'importer', 'shop');
   assert.match((await target.import(disk, 'admin', 'shop')).failure, /SAMPLES_DIFFER: .* for 1 sample/);
-  assert.equal(target.samplesInPieces, (noisyCount * 29) / 30);
+  assert.equal(target.samplesInPieces, (noisyCount * 9) / 10);
 });
 
-test('the progress counts the whole of a window that is stored, and the rest only when it is sent', async (t) => {
-  const [target, disk] = [await Target.start(t, 1), new SimDisk()];
-  for (const startMs of [windowStartMs, windowStartMs + dayMs, windowStartMs + 2 * dayMs]) {
+test('the result says what took remote write, and why', async (t) => {
+  const target = await Target.start(t, 1);
+  const disk = new SimDisk();
+  for (const startMs of [windowStartMs, Date.now() - hourMs]) {
     const series = [
       [{ __name__: 'load' }, floatChunk([[startMs, 2]])],
       [{ __name__: 'latency' }, ...histogramChunks(new SeededRandom(1), [startMs])],
     ] as const;
-    putBlock(disk, { startMs, endMs: startMs + hourMs, series });
+    putBlock(disk, { startMs, endMs: startMs + 1, series });
   }
-  const progressOf = async (user: User, tenant: string) =>
-    (await target.import(disk, user, tenant)).told.match(/\d+ %, \d of 3 blocks, \d samples/g);
-  const lines = (...counts: number[]): string[] =>
-    counts.map((count, index) => `${Math.floor((100 * count) / 6)} %, ${index + 1} of 3 blocks, ${count} samples`);
-  assert.deepEqual(await progressOf('admin', 'pieces'), lines(4, 5, 6));
-  assert.deepEqual(await progressOf('admin', 'pieces'), lines(6, 6, 6));
-  assert.deepEqual(await progressOf('importer', 'written'), lines(2, 4, 6));
+  const { told } = await target.import(disk, 'admin', 'pieces');
+  assert.match(
+    told,
+    /100 %, 2 of 2 blocks, 4 samples, \d+ a second\n1 sample .*: they are native histograms\n2 samples .*node's clock/,
+  );
+  assert.match((await target.import(disk, 'admin', 'pieces')).told, /is stored already/);
+  assert.match(
+    (await target.import(disk, 'importer', 'written')).told,
+    /4 samples of blocks took remote write: .*role admin/,
+  );
+});
+
+test('an import through a member that has left ends with the advice to ask another', async (t) => {
+  const target = await Target.start(t, 4);
+  await target.ask('admin/cluster/decommission', new URLSearchParams());
+  await until(async () => (await target.ask<{ state: string }>('status/cluster')).state === 'left', 'it has left');
+  assert.match(
+    (await target.import(noisyBlock(), 'admin', 'default')).failure,
+    /has left its cluster, so name another with --http-addr/,
+  );
 });
 
 test('while a member is away, blocks go by remote write, and the command says why', async (t) => {

@@ -1,5 +1,5 @@
 // Entry module of the threads in which `timbala import` makes pieces.
-import { servePieceThread } from '../import/pieces/index.ts';
+import { servePieceThread } from '../import/storing/index.ts';
 import { NodeDisk, SystemRandom, workerStart } from '../node/index.ts';
 
 export interface ImportThreadStart {

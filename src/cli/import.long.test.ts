@@ -3,124 +3,28 @@ import assert from 'node:assert/strict';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { SimObjectStore } from '../../sim/object-store.ts';
-import { setLimits } from '../../test/node/limits-support.ts';
-import { removeDirectory, temporaryDirectory } from '../../test/support/processes.ts';
-import { PrometheusApi } from '../../test/support/prometheus-api.ts';
-import { errorMessage, hourMs, secondMs, TimbalaError } from '../base/index.ts';
 import {
   downsampledFloats,
   downsampledHistograms,
   type TestHistogram,
 } from '../../test/fixtures/import/downsampling.ts';
-import { importPorts } from '../../test/fixtures/import/ports.ts';
-import { readWhole } from '../import/file-window.ts';
-import { BucketSource, directorySource } from '../import/index.ts';
+import { at, bucketMeta, load, originMs, Source } from '../../test/fixtures/import/source.ts';
 import {
   compressions,
   floatChunk,
   headChunksFile,
-  putBlock,
   putFile,
   upload,
-  type TestBlock,
   type TestSample,
   walRecords,
   walSegment,
 } from '../../test/fixtures/import/sources.ts';
-import { NodeDisk, SystemClock } from '../node/index.ts';
-import { startTestNode } from '../../test/fixtures/server/node.ts';
-import { parseArguments } from './arguments.ts';
-import { runImportCommand } from './import.ts';
+import { setLimits } from '../../test/node/limits-support.ts';
+import { removeDirectory } from '../../test/support/processes.ts';
+import { errorMessage, hourMs, secondMs, TimbalaError } from '../base/index.ts';
+import { readWhole } from '../import/file-window.ts';
 
-const originMs = Date.UTC(2024, 0, 1);
 const { series, floats, tombstone } = walRecords;
-const load = { __name__: 'load' };
-
-/** Samples at these seconds after the origin, whose values are the seconds. */
-const at = (...seconds: number[]): TestSample[] => seconds.map((second) => [originMs + second * secondMs, second]);
-const bucketMeta = (labels: object, resolution = 0): object => ({ thanos: { labels, downsample: { resolution } } });
-
-class Source {
-  readonly directory = temporaryDirectory('import');
-  readonly disk = new NodeDisk(this.directory);
-  readonly api: PrometheusApi;
-  /** If it is set, the import reads this instead, in pages so small that most entries cross a border. */
-  bucket: SimObjectStore | undefined;
-  /** Called with each text that the command prints. */
-  onText: (text: string) => void = () => {};
-
-  static async start(t: TestContext, given: Parameters<typeof startTestNode>[1] = {}): Promise<Source> {
-    const { node, url } = await startTestNode(undefined, { retention: '100y', ...given });
-    const source = new Source(url);
-    t.after(async () => {
-      await node.close();
-      removeDirectory(source.directory);
-    });
-    await node.ready;
-    return source;
-  }
-
-  private constructor(url: string) {
-    this.api = new PrometheusApi(url);
-  }
-
-  /** A block from one second to another, by default with one sample of `load` at its begin. */
-  block(from: number, to: number, more: Partial<TestBlock> = {}): string {
-    const [startMs, endMs] = [originMs + from * secondMs, originMs + to * secondMs];
-    return putBlock(this.disk, { startMs, endMs, series: [[load, floatChunk(at(from))]], ...more });
-  }
-
-  async moveToBucket(): Promise<SimObjectStore> {
-    this.bucket = new SimObjectStore(new SystemClock());
-    await upload(this.disk, this.bucket);
-    return this.bucket;
-  }
-
-  /** A bucket with the same files must give the same plan, counts and losses. */
-  async assertSameInBucket(): Promise<void> {
-    const dryRun = async (): Promise<string> => {
-      const output = await this.import('--dry-run').catch(errorMessage);
-      // Times, remedies and the words for a missing file differ.
-      return output.replaceAll(/; \d+ ?%.*|\. (?:Copy it again|If it is being).*|DISK_NOT_FOUND.*/g, '');
-    };
-    const expected = await dryRun();
-    await this.moveToBucket();
-    assert.equal(await dryRun(), expected);
-  }
-
-  segment(path: string, ...records: Uint8Array[]): void {
-    putFile(this.disk, path, walSegment(records));
-  }
-
-  /** Returns what the command prints. Rejects with that and the error. */
-  async import(...options: string[]): Promise<string> {
-    const command = parseArguments(['import', this.directory, `--http-addr=${this.api.url}`, ...options], {});
-    assert.equal(command.kind, 'import');
-    let output = '';
-    const tell = (text: string): void => {
-      output += text;
-      this.onText(text);
-    };
-    try {
-      const source = this.bucket ? new BucketSource(this.bucket, 64) : directorySource(this.disk);
-      await runImportCommand(command, importPorts(source, tell));
-    } catch (cause) {
-      throw new Error(output + errorMessage(cause), { cause });
-    }
-    return output;
-  }
-
-  /** For each series, its labels but the name, and its values. */
-  async stored(selector = 'load'): Promise<string[]> {
-    const result = await this.api.raw(`${selector}[2h]`, originMs + hourMs);
-    const texts = result.map(({ metric, values }) => {
-      const labels = Object.entries(metric).flatMap(([name, value]) => (name === '__name__' ? [] : `${name}=${value}`));
-      return [...labels, ...values.map(([, value]) => value)].join(' ');
-    });
-    return texts.toSorted();
-  }
-}
 
 test('the WAL continues the blocks, with its checkpoint, both compressions and late samples', async (t) => {
   const source = await Source.start(t);
@@ -343,19 +247,18 @@ test('series of a bucket get the labels of their block, and keep their own under
   ]);
 });
 
-for (const [given, label] of [
-  [{}, '__replica__'],
-  [{ 'replica-labels': 'prometheus_replica' }, 'prometheus_replica'],
-] as const) {
-  test(`the replicas of a bucket become a pair, by the label ${label}`, async (t) => {
-    const source = await Source.start(t, given);
-    for (const name of ['a', 'b'])
-      source.block(1, 10, { meta: bucketMeta({ cluster: 'eu', prometheus_replica: name }) });
-    await source.import();
-    assert.deepEqual(await source.stored(), ['cluster=eu 1']);
-    assert.equal((await source.stored(`load{${label}=~"a|b"}`)).length, 2);
-  });
-}
+test('the replicas of a bucket become a pair, also if they have sent to receivers with a label of the same name', async (t) => {
+  const source = await Source.start(t, { 'replica-labels': 'server' });
+  for (const name of ['a', 'b']) {
+    source.block(1, 10, { meta: bucketMeta({ cluster: 'eu', replica: name }) });
+    const sent = ['a', 'b'].map((server) => [{ ...load, server }, floatChunk(at(2))] as const);
+    source.block(1, 10, { series: sent, meta: bucketMeta({ cluster: 'us', server: `receive-${name}` }) });
+  }
+  assert.doesNotMatch(await source.import('--label=__replica__=old-bucket'), /remote write/);
+  assert.deepEqual(await source.stored(), ['cluster=eu 1', 'cluster=us 2']);
+  assert.equal((await source.stored('load{__replica__=~"a|b"}')).length, 2);
+  assert.equal((await source.stored('load{server=~"[ab]/receive-[ab]"}')).length, 4);
+});
 
 const queue = { ...load, job: 'shop', instance: 'web-1' };
 const ofQueue = (second: number, own: object = {}) => ({
@@ -379,15 +282,11 @@ test("a bucket's label that the node lacks stops the import, until it is left ou
     source.import(),
     /LABELS_DIFFER: .* without cluster="e'u".*\n.* add --label=cluster= to leave.*\n.* add '--label=cluster=e'\\''u' to keep/,
   );
-  await assert.rejects(
-    source.import('--label=cluster=', '--label=replica='),
-    /several values of replica.*remove the flag/,
-  );
   assert.deepEqual(await source.stored(), ['instance=web-1 job=shop 9']);
   assert.doesNotMatch(await source.import('--label=cluster='), /Warning/);
   assert.deepEqual(await source.stored(), ['instance=web-1 job=shop 1'], 'one series, whose first server is a');
   assert.match(await source.import("--label=cluster=e'u"), /Warning: the node has these series without cluster=/);
-  assert.doesNotMatch(await source.import(), /Warning/, 'now the node has both');
+  await assert.rejects(source.import(), /earlier import.*\n {2}timbala delete '.*cluster=/, 'that import is no excuse');
 });
 
 test('a WAL that lacks a label of the node is refused, and another site is not', async (t) => {
@@ -429,7 +328,7 @@ test('a clash is found among thousands of series that the node lacks, and a mino
   assert.doesNotMatch(await source.import(), /Warning/);
 });
 
-test('the tenants of a Mimir stay apart, without what is deleted, merged or half written', async (t) => {
+test('the tenants of a Mimir stay apart, without what is deleted or half written', async (t) => {
   const source = await Source.start(t);
   const put = (folder: string, second: number, more: object = {}): string =>
     source.block(second, 100, {
@@ -447,8 +346,10 @@ test('the tenants of a Mimir stay apart, without what is deleted, merged or half
   put('bank', 6);
   put('gone', 7);
   putFile(source.disk, 'gone/markers/tenant-deletion-mark.json', '{}');
-  assert.match(await source.import(), /left out, marked for deletion: gone\/\w+, shop\/\w+, shop\/\w+\n/);
-  assert.deepEqual(await source.stored(), ['__tenant_id__=bank 6', '__tenant_id__=shop 2']);
+  put('left', 7);
+  putFile(source.disk, '__markers__/left/tenant-deletion-mark.json', '{}');
+  assert.match(await source.import(), /left out, marked for deletion: gone\/\w+, left\/\w+, shop\/\w+, shop\/\w+\n/);
+  assert.deepEqual(await source.stored(), ['__tenant_id__=bank 6', '__tenant_id__=shop 1 2']);
 
   put('bank', 8, { thanos: { files: [{ rel_path: 'chunks/000001', size_bytes: 1000 }] } });
   await assert.rejects(
@@ -459,38 +360,15 @@ test('the tenants of a Mimir stay apart, without what is deleted, merged or half
   await source.assertSameInBucket();
 });
 
-test('a downsampled block gives only the times that no finer block has', async (t) => {
-  const source = await Source.start(t);
-  const put = (from: number, to: number, resolution: number, seconds: number[]): string => {
-    const chunk = downsampledFloats(at(...seconds), secondMs);
-    const both = [
-      [load, chunk],
-      [{ __name__: 'orders_total' }, chunk],
-    ] as const;
-    return source.block(from, to, { series: both, meta: bucketMeta({}, resolution) });
-  };
-  put(0, 300, 3_600_000, [1, 101, 201]);
-  put(100, 300, 300_000, [102, 202]);
-  const needless = put(200, 300, 300_000, [203]);
-  source.block(200, 300, { meta: bucketMeta({}) });
-  const output = await source.import('--gauge=load');
-  assert.match(
-    output,
-    new RegExp(`downsampled to 60 min\n.*finer blocks cover its time: ${needless}\n.*sum ÷ count`, 's'),
-  );
-  assert.deepEqual([await source.stored(), await source.stored('orders_total')], [['1 102 200'], ['1 1 102 102']]);
-  await source.assertSameInBucket();
-});
-
 test('downsampled counters keep their increase over blocks, gauges their range, and what is assumed is told', async (t) => {
   const source = await Source.start(t);
   const scrapes = Array.from({ length: 720 }, (_, i) => i);
   const restarted = (i: number): number => (i < 130 ? 1_000_000 + 15 * i : 15 * (i - 129));
-  const [first] = [0, 240, 480].map((from) => {
+  for (const from of [0, 240, 480]) {
     const part = scrapes.slice(from, from + 240);
     const raw = (of: (i: number) => number): TestSample[] => part.map((i) => [originMs + 15_000 * i, of(i)]);
     const histograms = raw(restarted).map(([timeMs, count]): TestHistogram => [timeMs, [count]]);
-    return source.block(15 * from, 15 * (from + 240), {
+    source.block(15 * from, 15 * (from + 240), {
       meta: bucketMeta({}, 300_000),
       series: [
         [{ __name__: 'faults' }, downsampledFloats(raw(restarted))],
@@ -498,41 +376,36 @@ test('downsampled counters keep their increase over blocks, gauges their range, 
         [{ __name__: 'sessions_count' }, downsampledFloats(raw((i) => (i < 240 ? 40 + ((8 * i) % 21) : 50)))],
       ],
     });
-  });
+  }
   await assert.rejects(source.import('--gauge=fault'), /COMMAND_INVALID: --gauge=fault matches the whole name of no/);
   await assert.rejects(source.import('--gauge=('), /COMMAND_INVALID: --gauge=\(: REGEX_INVALID/);
   assert.deepEqual(await source.stored('faults'), []);
   const assumed = /counters, because .*: faults\n  gauges, because .*: sessions_count\nTo decide .*--counter=REGEX/;
-  assert.match(await source.import('--dry-run', `--after=${first}`), assumed);
   assert.doesNotMatch(await source.import('--dry-run', '--gauge=faults|sessions_count'), /treated as/);
   assert.match(await source.import(), assumed);
 
-  const valueOf = async (query: string, timeMs = originMs + 2 * hourMs): Promise<number> => {
-    const { data, warnings } = await source.api.query({ query, timeMs });
-    assert.equal(warnings, undefined);
-    return Number(data?.resultType === 'vector' ? data.result[0]?.value[1] : undefined);
-  };
-  // These ranges begin and end with a sample, so that nothing is extrapolated.
-  assert.equal(Math.round(await valueOf('increase(faults[2h1ms])')), 7200);
+  const valueOf = source.valueOf.bind(source);
+  assert.equal(Math.round((await valueOf('increase(faults[3h])', originMs + 15_000 * 719)) / 30), 360);
   const observed = await valueOf('histogram_count(increase(request_seconds[2h1ms]))', originMs + 2 * hourMs + 299_999);
   assert.ok(observed >= 7200 && observed < 7200 + 300, `${observed}`);
-  assert.ok((await valueOf('min_over_time(sessions_count[2h])')) > 45);
-  assert.ok((await valueOf('max_over_time(sessions_count[2h])')) < 55);
+  assert.equal(await valueOf('min_over_time(sessions_count[2h])'), 40);
+  assert.equal(await valueOf('max_over_time(sessions_count[2h])'), 60);
   await source.assertSameInBucket();
 });
 
-test('a bucket that stops answering ends the import without a report of damage, and --after continues it', async (t) => {
+test('a bucket that stops answering ends the import without a report of damage, and a receipt continues it', async (t) => {
   const source = await Source.start(t);
   // Blocks of one window of the catalog are finished together.
   const longAgo = -100 * 86_400;
-  const [first, second] = [source.block(longAgo, longAgo + 10), source.block(10, 20), source.block(20, 30)];
+  const [, second] = [source.block(longAgo, longAgo + 10), source.block(10, 20), source.block(20, 30)];
   const bucket = await source.moveToBucket();
   bucket.onOperation = ({ key }) => {
     if (key === `${second}/chunks/000001`) throw new TimbalaError('OBJECTS_FAILED', 'no answer');
   };
-  await assert.rejects(source.import(), new RegExp(`IMPORT_INTERRUPTED: OBJECTS_FAILED: no answer.*--after=${first}$`));
+  const receipt = `--receipt=${source.directory}/receipt.json`;
+  await assert.rejects(source.import(receipt), /IMPORT_INTERRUPTED: OBJECTS_FAILED: no answer.*same command again$/);
   bucket.onOperation = ({ kind }) => assert.ok(kind === 'get' || kind === 'list');
-  assert.match(await source.import(`--after=${first}`), /Imported: 2 samples in 2 blocks/);
+  assert.match(await source.import(receipt), /Imported: 2 samples in 2 blocks/);
   assert.deepEqual(await source.stored(), ['10 20']);
   assert.equal((await source.api.raw('load[1h]', originMs + longAgo * secondMs)).length, 1);
 });

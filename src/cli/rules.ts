@@ -22,7 +22,7 @@ import type { ConfirmPorts } from './confirm.ts';
 import { confirmRetention } from './confirm-retention.ts';
 import { type ProgressPorts } from './progress.ts';
 import type { RuleAction, RuleCommand } from './rule-arguments.ts';
-import { labelHazards, type PlacedGroup } from './rule-notes.ts';
+import { hazardNotes, type PlacedGroup } from './rule-notes.ts';
 import { backfill } from './rules-backfill.ts';
 
 type Ports = ProgressPorts & ConfirmPorts;
@@ -128,7 +128,7 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
         `The drop selectors of timbala.limits do not stop forwarding to ${name}; use write_relabel_configs for that.\n`,
       );
   }
-  for (const hazard of labelHazards(groups, settings)) ports.tell(`External labels can break a rule: ${hazard}.\n`);
+  for (const note of hazardNotes(groups, settings)) ports.tell(note);
   await checkGenerated(settings, ports);
 }
 

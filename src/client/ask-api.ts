@@ -30,8 +30,12 @@ export async function askApi<Data>(
   );
 }
 
-/** The node's `--replica-labels`. Empty if it does not tell them, as to a user who may only write. */
-export async function replicaLabelsOf(node: AskedNode): Promise<string[]> {
-  const flags = await askApi<Readonly<Record<string, string>>>(node, 'status/flags').catch(reportIfBug);
-  return flags?.['replica-labels']?.match(/[^\s,]+/g) ?? [];
+/** Empty if the node does not tell them, as to a user who may only write. */
+export async function flagsOf(node: AskedNode): Promise<Readonly<Record<string, string>>> {
+  return (await askApi<Readonly<Record<string, string>>>(node, 'status/flags').catch(reportIfBug)) ?? {};
 }
+
+export const replicaLabelsIn = (flags: Readonly<Record<string, string>>): string[] =>
+  flags['replica-labels']?.match(/[^\s,]+/g) ?? [];
+
+export const replicaLabelsOf = async (node: AskedNode): Promise<string[]> => replicaLabelsIn(await flagsOf(node));

@@ -1,4 +1,4 @@
-export { askApi, replicaLabelsOf } from './ask-api.ts';
+export { askApi, flagsOf, replicaLabelsIn, replicaLabelsOf } from './ask-api.ts';
 export {
   answerFailure,
   type AskedNode,
@@ -20,4 +20,4 @@ export { presenceAt } from './presence.ts';
 export { connectRunning } from './running-store.ts';
 export { tenantNode, tenantsAt } from './tenant-node.ts';
 export { type Environment, httpAddressVariable, keyFileNames, tlsVariables, tokenVariables } from './variables.ts';
-export { demandNode, isEmptyAtNode, listSeries, readFromNode, writeToNode } from './write-to-node.ts';
+export { demandNode, isEmptyAtNode, listSeries, queryNode, readFromNode, writeToNode } from './write-to-node.ts';

@@ -1,21 +1,32 @@
-// The samples that a block can meet at a node: those of its time, in series that have the labels which it gives to its own.
+// The *area* of an origin: the series at a node that its samples can meet. These have the labels which the origin gives to its own.
+// Derived samples meet every copy of their series, because they only fill hours in which none has a sample.
 import { type AskedNode, isEmptyAtNode } from '../client/index.ts';
-import type { PieceWindow } from '../model/index.ts';
-import type { ReadMatcher } from '../wire/index.ts';
-import { asStored } from './checked-sender.ts';
-import type { LabelPairs, SourceLabels } from './source-labels.ts';
+import { Matcher, metricNameLabel, patternOf, type PieceWindow } from '../model/index.ts';
+import { hiddenIn, type ImportOrigin, ownReplicaLabel } from './stored-labels.ts';
 
-export interface Area extends PieceWindow {
-  readonly labels: LabelPairs;
+/** With these matchers, a read keeps the servers of a pair apart, and the usage report does not count it. */
+export const asStored = [new Matcher(ownReplicaLabel, '=~', '.*'), new Matcher('__ignore_usage__', '=', '')];
+
+export function areaOf(origin: ImportOrigin): Matcher[] {
+  const hidden = hiddenIn(origin).names;
+  const matchers = [
+    // A series may have joined its own value to that of a replica label.
+    ...origin.external.map(([name, value]) =>
+      hidden.includes(name) ? new Matcher(name, '=~', `(?:.*/)?${patternOf([value])}`) : new Matcher(name, '=', value),
+    ),
+    ...origin.added.map(([name, value]) => new Matcher(name, '=', value)),
+  ];
+  return matchers.filter(({ name }) => !origin.isDerived || !hidden.includes(name));
 }
 
-export const areaOf = ({ added, external }: SourceLabels, { startMs, endMs }: PieceWindow): Area => ({
-  labels: [...new Map([...added, ...external])],
-  startMs,
-  endMs,
-});
-
-export const isEmptyArea = (node: AskedNode, area: Area): Promise<boolean> => {
-  const named = area.labels.map(([name, value]): ReadMatcher => ({ name, operator: '=', value }));
-  return isEmptyAtNode(node, [...named, { name: '__name__', operator: '!=', value: '' }, ...asStored], area);
-};
+/** True only if the node says so. */
+export async function areEmptyAreas(
+  node: AskedNode,
+  areas: readonly (readonly Matcher[])[],
+  time: PieceWindow,
+): Promise<boolean> {
+  for (const area of areas)
+    if (!(await isEmptyAtNode(node, [...area, new Matcher(metricNameLabel, '!=', ''), ...asStored], time)))
+      return false;
+  return true;
+}

@@ -5,11 +5,11 @@ import { SimDisk } from '../../sim/disk.ts';
 import { SimObjectStore } from '../../sim/object-store.ts';
 import type { ObjectRange } from '../ports/index.ts';
 import { BucketSource } from './bucket-source.ts';
-import { importBlock } from './import-blocks.ts';
-import { Kinds } from './kinds.ts';
-import { planImport } from './plan.ts';
+import { SampleBuffer } from '../model/index.ts';
+import { BlockReading } from './block-reading.ts';
+import { allTime } from './time-ranges.ts';
 import { directorySource, type ImportSource } from './source.ts';
-import { floatChunk, putBlock, type TestSample, upload } from '../../test/fixtures/import/sources.ts';
+import { floatChunk, planOf, putBlock, type TestSample, upload } from '../../test/fixtures/import/sources.ts';
 
 const pageBytes = 4096;
 
@@ -46,24 +46,19 @@ async function oneBlock() {
 }
 
 async function importOnly(source: ImportSource) {
-  const [planned] = planImport(source.tree, { labels: [], replicaLabels: [] }).blocks;
+  const [planned] = planOf(source.tree).blocks;
   assert.ok(planned);
-  const bodies: Uint8Array[] = [];
-  const send = async (body: Uint8Array): Promise<void> => {
-    bodies.push(body.slice());
-  };
-  return {
-    ...(await importBlock(
-      source,
-      { planned, window: { startMs: -Infinity, endMs: Infinity } },
-      new Kinds({ counter: [], gauge: [] }),
-      { send },
-    )),
-    bodies,
-  };
+  using reading = new BlockReading(source, planned, allTime);
+  const floats = new SampleBuffer();
+  const values: number[] = [];
+  for (let series = await reading.next(); series; series = await reading.next()) {
+    await reading.read(series, floats);
+    values.push(...floats.values.subarray(0, floats.count));
+  }
+  return { ...reading.outcome, values };
 }
 
-test('a block gives the requests that it gives on a disk, and each page of its chunks is fetched once', async () => {
+test('a block gives the samples that it gives on a disk, and each page of its chunks is fetched once', async () => {
   const { disk, store, source, sizeOf } = await oneBlock();
   const imported = await importOnly(source);
   assert.equal(imported.samplesCount, 20_000);
@@ -86,7 +81,7 @@ test('a second listing fetches only the descriptions that have changed', async (
   assert.equal(store.requestsFor('meta.json').length, 1);
   await store.put(`${block}/meta.json`, Buffer.from('{'));
   await source.refresh();
-  assert.equal(planImport(source.tree, { labels: [], replicaLabels: [] }).incomplete.length, 1);
+  assert.equal(planOf(source.tree).incomplete.length, 1);
 });
 
 test('chunks that were removed or cut off after the listing are damage, and cause no request each', async () => {

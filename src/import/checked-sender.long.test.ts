@@ -5,6 +5,7 @@ import { histogramOf } from '../../test/fixtures/import/downsampling.ts';
 import { startTestNode, writeHeaders } from '../../test/fixtures/server/node.ts';
 import { TimbalaError } from '../base/index.ts';
 import { SampleBuffer } from '../model/index.ts';
+import { ReplicaLabels } from '../promql/index.ts';
 import { encodeLabelFields } from '../wire/index.ts';
 import { CheckedSender } from './checked-sender.ts';
 import { SeriesSender } from './series-sender.ts';
@@ -29,10 +30,13 @@ async function nodeFor(t: TestContext, bodyBytesMax = Infinity) {
   return {
     /** Imports what `add` adds, and returns what was lost. */
     async send(add: (series: SeriesSender) => Promise<void>): Promise<CheckedSender['lost']> {
-      const checked = new CheckedSender({
-        write: async (body, version) => void (await post('write', body, version)),
-        read: (body) => post('read', body),
-      });
+      const checked = new CheckedSender(
+        {
+          write: async (body, version) => void (await post('write', body, version)),
+          read: (body) => post('read', body),
+        },
+        ReplicaLabels.withPods(),
+      );
       const series = new SeriesSender({ send: (body, version) => checked.send(body, version) });
       await add(series);
       await series.end();
@@ -63,23 +67,24 @@ function floats(values: readonly number[], hasStarts = false): SampleBuffer {
   return Object.assign(samples, hasStarts && { startsMs: values.map(() => startMs - 1) });
 }
 
-test('only the samples over which a stored value wins are lost, in both versions of the protocol', async (t) => {
-  const { send } = await nodeFor(t);
+test('a stored sample never changes, and only a difference in nine digits is a loss, in both versions of the protocol', async (t) => {
+  const { send, valueOf } = await nodeFor(t);
   for (const hasStarts of [false, true]) {
+    const name = `sales_${hasStarts}`;
     const importOf = (values: readonly number[], replica?: string) =>
-      send((series) =>
-        series.addFloats(fieldsOf(`sales_${hasStarts}`, replica), floats(values, hasStarts), 0, values.length),
-      );
+      send((series) => series.addFloats(fieldsOf(name, replica), floats(values, hasStarts), 0, values.length));
     assert.equal(await importOf([100, 9000, 30, NaN]), undefined);
-    assert.equal(await importOf([100, 9000, 31, NaN, 5]), undefined, 'equal, larger and new values');
+    assert.equal(await importOf([100 - 1e-9, 9000 + 1e-7, 30, NaN, 5]), undefined, 'rounded, equal and new values');
     assert.equal(await importOf([1, 1, 1], 'b'), undefined, 'the other server of a pair');
-    const lost = await importOf([100, 90, 300, NaN, 0]);
+    const lost = await importOf([100, 90, 30, NaN, 50_000]);
     assert.deepEqual([lost?.count, lost?.startMs, lost?.endMs], [2, startMs + 1000, startMs + 4000]);
     assert.deepEqual([lost?.example.sent, lost?.example.stored], ['90', '9000']);
+    assert.equal(await valueOf(`max_over_time(${name}{__replica__="a"}[1h])`), 9000);
+    assert.equal(await valueOf(`min_over_time(${name}{__replica__="a"}[1h])`), 5);
   }
 });
 
-test('of two histograms for one time, the import of the one that does not stay has a loss', async (t) => {
+test('of two histograms for one time, the later import has a loss', async (t) => {
   const { send } = await nodeFor(t);
   const importOf = (counts: readonly number[]) =>
     send((series) =>

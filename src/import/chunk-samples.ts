@@ -79,3 +79,26 @@ export function removeRanges(
   floats.count = kept;
   return histograms.filter(({ timeMs }) => !isInRanges(ranges, timeMs));
 }
+
+/** Of several samples for one time, the first stays. */
+export function sortFloats(floats: SampleBuffer): void {
+  const { timestampsMs, valueHalves, startsMs, count } = floats;
+  let sortedCount = 1;
+  while (sortedCount < count && (timestampsMs[sortedCount - 1] as number) < (timestampsMs[sortedCount] as number))
+    sortedCount++;
+  if (sortedCount >= count) return;
+  const timesMs = timestampsMs.slice(0, count);
+  const halves = valueHalves.slice(0, 2 * count);
+  const sorted = [...timesMs.keys()].sort((a, b) => (timesMs[a] as number) - (timesMs[b] as number));
+  const order = sorted.filter((from, i) => timesMs[from] !== timesMs[sorted[i - 1] ?? -1]);
+  for (const [to, from] of order.entries()) {
+    timestampsMs[to] = timesMs[from] as number;
+    valueHalves.set(halves.subarray(2 * from, 2 * from + 2), 2 * to);
+  }
+  floats.startsMs = startsMs && Float64Array.from(order, (from) => startsMs[from] ?? 0);
+  floats.count = order.length;
+}
+
+/** As `sortFloats`. Changes the list. */
+export const sortedHistograms = <Sample extends ImportedHistogram>(all: Sample[]): Sample[] =>
+  all.sort((a, b) => a.timeMs - b.timeMs).filter(({ timeMs }, i) => timeMs !== all[i - 1]?.timeMs);

@@ -6,7 +6,7 @@ import { compileRegex, metricNameLabel } from '../model/index.ts';
 import { Block, isReadingError } from './block.ts';
 import type { BlockMeta } from './block-meta.ts';
 import { Behaviour, type Kind } from './downsampled/behaviour.ts';
-import type { RawLabel } from './source-labels.ts';
+import type { RawLabel } from './stored-labels.ts';
 import type { ImportSource } from './source.ts';
 
 /** Regular expressions for whole names of metrics. */
@@ -149,13 +149,16 @@ async function* behaviours(
     let block: Block | undefined;
     try {
       block = await Block.open(source, meta);
-      for await (const series of block.index.series()) {
+      for await (const series of block.index.series(() => {})) {
         onShare(Math.min(1, doneCount++ / allCount));
         const labels = block.labelsOf(series);
         const name = metricOf(labels);
         if (!isWanted(name)) continue;
         const behaviour = new Behaviour();
-        await block.readAggregates(series, (aggregates) => behaviour.addChunk(aggregates));
+        await block.readAggregates(
+          series,
+          (aggregates) => 'histograms' in aggregates || behaviour.addChunk(aggregates),
+        );
         yield { name, labels, behaviour };
       }
     } catch (error) {

@@ -1,6 +1,6 @@
-// Counts the samples of an import that are lost because another value for their time wins (docs/formats/samples.md#merge-order).
+// Counts the samples of an import that are not stored because their time has another value, at the node or in another block.
 import { lowerBound } from '../base/index.ts';
-import { compareValueBits, isStaleMarker, type Labels, type SampleBuffer } from '../model/index.ts';
+import type { Labels, SampleBuffer } from '../model/index.ts';
 
 export interface OtherValues {
   readonly count: number;
@@ -15,36 +15,57 @@ export interface OtherValues {
   };
 }
 
+/** A histogram is given by its count and its sum. */
+export type ComparedValue = number | readonly [count: number, sum: number];
+
+/** VictoriaMetrics keeps about twelve digits, and text may have fewer. */
+const toleranceShare = 1e-9;
+
+const areNear = (a: number, b: number): boolean =>
+  Object.is(a, b) || (Number.isFinite(a - b) && Math.abs(a - b) <= toleranceShare * Math.max(Math.abs(a), Math.abs(b)));
+
+function areAlike(a: ComparedValue, b: ComparedValue): boolean {
+  if (typeof a === 'number' || typeof b === 'number') return typeof a === typeof b && areNear(a as number, b as number);
+  return areNear(a[0], b[0]) && areNear(a[1], b[1]);
+}
+
+const valueText = (value: ComparedValue): string =>
+  typeof value === 'number' ? String(value) : `a histogram with the count ${value[0]} and the sum ${value[1]}`;
+
 export function together(a: OtherValues | undefined, b: OtherValues | undefined): OtherValues | undefined {
   if (!a || !b) return a ?? b;
   return { ...a, count: a.count + b.count, startMs: Math.min(a.startMs, b.startMs), endMs: Math.max(a.endMs, b.endMs) };
 }
 
-/** Adds one sample to `found`, unless queries could not tell its values apart. A histogram is given as text. */
+/** Adds one sample to `found`, unless its two values agree to nine digits. */
 export function withOtherValue(
   found: OtherValues | undefined,
   labels: () => Labels,
   timeMs: number,
-  [sent, stored]: readonly [sent: number | string, stored: number | string],
+  sent: ComparedValue,
+  stored: ComparedValue,
 ): OtherValues | undefined {
-  if (sent === stored || Object.is(sent, stored)) return found;
-  const example = found?.example ?? { series: String(labels()), timeMs, sent: String(sent), stored: String(stored) };
+  if (areAlike(sent, stored)) return found;
+  const example = found?.example ?? {
+    series: String(labels()),
+    timeMs,
+    sent: valueText(sent),
+    stored: valueText(stored),
+  };
   return together(found, { count: 1, startMs: timeMs, endMs: timeMs, example });
 }
 
-/** Those of `sent` over which `stored` would win in a merge. A stale marker that loses is no loss, because the series has gone on. */
-export function losingValues(sent: SampleBuffer, stored: SampleBuffer, labels: () => Labels): OtherValues | undefined {
-  const [ours, theirs] = [sent.valueHalves, stored.valueHalves];
+/** The samples in which two blocks differ. A merge keeps the larger value. A stale marker that loses is no loss: the series has gone on. */
+export function differingValues(a: SampleBuffer, b: SampleBuffer, labels: () => Labels): OtherValues | undefined {
   let found: OtherValues | undefined;
-  let at = lowerBound(stored.timestampsMs, sent.timestampsMs[0] as number, 0, stored.count);
-  for (let i = 0; i < sent.count; i++) {
-    const timeMs = sent.timestampsMs[i] as number;
-    while (at < stored.count && (stored.timestampsMs[at] as number) < timeMs) at++;
-    if (at === stored.count || stored.timestampsMs[at] !== timeMs) continue;
-    const [high, low] = [theirs[2 * at + 1] as number, theirs[2 * at] as number];
-    const [ourHigh, ourLow] = [ours[2 * i + 1] as number, ours[2 * i] as number];
-    if (compareValueBits(high, low, ourHigh, ourLow) > 0 && !isStaleMarker(ourHigh, ourLow))
-      found = withOtherValue(found, labels, timeMs, [sent.values[i] as number, stored.values[at] as number]);
+  let at = lowerBound(b.timestampsMs, a.timestampsMs[0] as number, 0, b.count);
+  for (let i = 0; i < a.count; i++) {
+    const timeMs = a.timestampsMs[i] as number;
+    while (at < b.count && (b.timestampsMs[at] as number) < timeMs) at++;
+    if (at === b.count || b.timestampsMs[at] !== timeMs || a.values[i] === b.values[at]) continue;
+    if (a.isStale(i) || b.isStale(at)) continue;
+    const [smaller = NaN, larger = NaN] = Float64Array.of(a.values[i] as number, b.values[at] as number).sort();
+    found = withOtherValue(found, labels, timeMs, smaller, larger);
   }
   return found;
 }

@@ -19,8 +19,12 @@ export function nodeRoutes(services: NodeServices, front: HttpFront, reload: () 
   const { storage, configuration, globals, scraping, reporter } = services;
   const { clock, disk } = ports;
   const { logIn } = front;
+  const importFlags = async () => ({
+    'replica-labels': config.replicaLabels.join(),
+    'storage.tsdb.retention.time': (await reporter.retention()).time,
+  });
   const routes = [
-    ...writeRoutes({ clock, queue, otlp, writeReport, usualOffset, forwarding: services.forwarding }),
+    ...writeRoutes({ clock, queue, otlp, writeReport, usualOffset, forwarding: services.forwarding, importFlags }),
     ...queryRoutes({ config, queries, activity }),
     ...documentRoutes(services.documents, services.tenantSwitch),
     ...tokenRoutes(services.tokens),

@@ -10,8 +10,8 @@ import { encodeLabelFields } from './write-request-builder.ts';
 
 /** Both versions have these numbers. */
 const [labelsField, sampleField] = [seriesFields.references, seriesFields.sample];
-/** The field of a value, with the bits of a stale marker. */
-const staleValue = '\x09\x02\0\0\0\0\0\xf0\x7f';
+/** The bits of a stale marker, as the value of a float or the sum of a histogram. */
+const staleBits = '\x02\0\0\0\0\0\xf0\x7f';
 
 export interface RequestSeries {
   readonly labels: Labels;
@@ -46,32 +46,34 @@ function labelsIn(series: FieldReader, version: WriteVersion, symbols: readonly 
   return new Labels(version === 2 ? references.map((at) => symbols[at] ?? '') : pairs);
 }
 
-/** Leaves out stale markers. The value of a histogram is a text with its count and sum, which storing does not change. */
-export function visitSamples(
-  { fields }: RequestSeries,
-  version: WriteVersion,
-  visit: (timeMs: number, value: number | string) => void,
-): void {
+/** A histogram is given by its count and its sum, which storing does not change. */
+export type SentValue = number | 'stale' | readonly [count: number, sum: number];
+
+type Visit = (timeMs: number, value: SentValue) => void;
+
+export function visitSamples({ fields }: RequestSeries, version: WriteVersion, visit: Visit): void {
   for (const series = fields.again(); series.next();) {
     const isHistogram = series.field === fieldsOfVersion[version].histogram;
-    if (!isHistogram && series.field !== sampleField) {
-      series.skip();
-      continue;
-    }
-    const sample = series.message();
-    const whole = sample.again();
-    let [timeMs, value, count] = [0, 0, 0];
-    while (sample.next()) {
-      if (sample.field === (isHistogram ? histogramFields.timestamp : sampleFields.timestamp))
-        timeMs = Number(sample.integer());
-      else if (sample.field === (isHistogram ? histogramFields.sum : sampleFields.value)) value = sample.double();
-      else if (isHistogram && sample.field === histogramFields.count) count = sample.unsigned();
-      else if (isHistogram && sample.field === histogramFields.floatCount) count = sample.double();
-      else sample.skip();
-    }
-    if (Number.isNaN(value) && (isHistogram || whole.rawText().startsWith(staleValue))) continue;
-    visit(timeMs, isHistogram ? `a histogram with the count ${count} and the sum ${value}` : value);
+    if (isHistogram || series.field === sampleField) visitSample(series.message(), isHistogram, visit);
+    else series.skip();
   }
+}
+
+function visitSample(sample: FieldReader, isHistogram: boolean, visit: Visit): void {
+  const whole = sample.again();
+  let timeMs = 0;
+  let value = 0;
+  let count = 0;
+  while (sample.next()) {
+    if (sample.field === (isHistogram ? histogramFields.timestamp : sampleFields.timestamp))
+      timeMs = Number(sample.integer());
+    else if (sample.field === (isHistogram ? histogramFields.sum : sampleFields.value)) value = sample.double();
+    else if (isHistogram && sample.field === histogramFields.count) count = sample.unsigned();
+    else if (isHistogram && sample.field === histogramFields.floatCount) count = sample.double();
+    else sample.skip();
+  }
+  if (Number.isNaN(value) && whole.rawText().includes(staleBits)) visit(timeMs, 'stale');
+  else visit(timeMs, isHistogram ? [count, value] : value);
 }
 
 /** A sample, a histogram or an exemplar; or, without labels, the metadata of a metric. */
@@ -81,8 +83,7 @@ interface Item {
   readonly bytes: Uint8Array;
 }
 
-/** Two requests that together have all that this one has, in its order. Undefined if it has only one item. */
-export function halvesOf(message: Uint8Array, version: WriteVersion): Uint8Array[] | undefined {
+function itemsIn(message: Uint8Array, version: WriteVersion): Item[] {
   const items: Item[] = [];
   const add = (reader: FieldReader, labels?: Labels): void =>
     void items.push({ labels, field: reader.field, bytes: reader.bytes() });
@@ -92,6 +93,28 @@ export function halvesOf(message: Uint8Array, version: WriteVersion): Uint8Array
       else add(fields, labels);
     }
   }
+  return items;
+}
+
+/** The request without some of its floats and histograms. Undefined if nothing is left. */
+export function withoutSamples(
+  message: Uint8Array,
+  version: WriteVersion,
+  isLeftOut: (labels: Labels, timeMs: number) => boolean,
+): Uint8Array | undefined {
+  const items = itemsIn(message, version).filter(({ labels, field, bytes }) => {
+    const isHistogram = field === fieldsOfVersion[version].histogram;
+    if (!labels || !(isHistogram || field === sampleField)) return true;
+    let isKept = true;
+    visitSample(FieldReader.of(bytes), isHistogram, (timeMs) => (isKept = !isLeftOut(labels, timeMs)));
+    return isKept;
+  });
+  return items.length === 0 ? undefined : encode(items, version);
+}
+
+/** Two requests that together have all that this one has, in its order. Undefined if it has only one item. */
+export function halvesOf(message: Uint8Array, version: WriteVersion): Uint8Array[] | undefined {
+  const items = itemsIn(message, version);
   const middle = items.length >> 1;
   return middle === 0 ? undefined : [items.slice(0, middle), items.slice(middle)].map((half) => encode(half, version));
 }

@@ -5,6 +5,8 @@ import type { Rejection } from '../model/index.ts';
 export const skippedHeader = 'x-timbala-skipped-samples';
 /** With this header, a sender gets the reasons too. Usual senders would ignore a body, or take it for a failure. */
 export const reasonsHeader = 'x-timbala-skipped-reasons';
+/** In the response to a command's request without series: JSON with the flags that decide what an import may store, and how. */
+export const importFlagsHeader = 'x-timbala-flags';
 
 /** The first reason of a body that was cut off. */
 const firstText = /"text":"((?:[^"\\]|\\.)*)/;

@@ -212,11 +212,7 @@ async function importFrom(t: TestContext, encoding: string): Promise<void> {
   const damaged = await timbala('import', blocks, address);
   assert.equal(damaged.status, 1);
   assert.match(damaged.output, /chunks\/000001, offset \d+: the checksum of a chunk is wrong/);
-  assert.match(damaged.output, /1 chunk could not be read; all others were imported/);
-
-  const last = readdirSync(blocks).sort().at(-1) ?? '';
-  const nothingLeft = await timbala('import', blocks, address, `--after=${last}`);
-  assert.match(nothingLeft.output, /0 samples in 0 blocks/);
+  assert.match(damaged.output, /1 chunk or series could not be read; all others were imported/);
 }
 
 for (const encoding of ['xor', 'xor2']) {

@@ -65,6 +65,25 @@ export class AggregateReader {
     if (![sums, minima, maxima].every((column) => areSameTimes(column.timesMs, timesMs))) throw differentTimes();
     return { timesMs, counts: counts.values, sums: sums.values, minima: minima.values, maxima: maxima.values, counter };
   }
+
+  /** Some versions of Thanos have left raw chunks of floats in downsampled blocks, most of them empty. Each sample becomes a window. */
+  readRaw(encoding: number, data: Uint8Array): FloatAggregates {
+    const buffer = this.#buffers[0] as SampleBuffer;
+    buffer.clear();
+    if (this.#decoder.decode(encoding, data, buffer).length > 0)
+      throw new TimbalaError('CHUNK_CORRUPT', 'it has raw histograms, in a downsampled block');
+    const [timesMs, values] = [buffer.timestampsMs, buffer.values].map((all) =>
+      all.subarray(0, buffer.count).filter((_, i) => !buffer.isStale(i)),
+    ) as [Float64Array, Float64Array];
+    return {
+      timesMs,
+      counts: values.map(() => 1),
+      sums: values,
+      minima: values,
+      maxima: values,
+      counter: { timesMs, values },
+    };
+  }
 }
 
 export const areSameTimes = (a: Float64Array, b: Float64Array): boolean =>

@@ -1,19 +1,13 @@
-// Makes samples of the aggregates of floats. A gauge gets the average of each window. A counter gets the value that it had
-// at the end of each window, and its resets. It then has the increase of the raw samples, begins and ends with raw values so
-// that any chunk can follow, and stays among the raw values even if it is a gauge in truth.
+// Finds out what a counter did in each window of a downsampled chunk: where it began and ended, and whether it was reset.
 //
 // The counter aggregate has no resets. They follow from: increase = last value − first value + the peaks before resets.
-import type { SampleBuffer } from '../../model/index.ts';
 import { areSameTimes, type FloatAggregates } from './aggregates.ts';
 
 /** Thanos adds up differences, so its counter may be off by this share of its value. */
 const roundingShare = 1e-12;
-/** More resets in a window are put back as fewer and higher ones. */
-const peaksMax = 60;
 
 /** What a series did in a window, if it is read as a counter. */
 export interface CounterWindow {
-  readonly timeMs: number;
   /** The values before the window and at its end. Between two windows with falls, that is an estimate. */
   readonly from: number;
   readonly to: number;
@@ -22,24 +16,8 @@ export interface CounterWindow {
   readonly minimum: number;
   /** The greatest value from which it can have fallen. */
   readonly top: number;
-}
-
-export function appendFloats(aggregates: FloatAggregates, isCounter: boolean, into: SampleBuffer): void {
-  const windows = isCounter ? counterWindows(aggregates) : undefined;
-  const { timesMs, counts, sums, counter } = aggregates;
-  if (!windows?.[0]) {
-    for (const [i, timeMs] of timesMs.entries()) append(into, timeMs, (sums[i] as number) / (counts[i] as number));
-    return;
-  }
-  let previousMs = counter.timesMs[0] as number;
-  if (previousMs < windows[0].timeMs) append(into, previousMs, windows[0].from);
-  for (const window of windows) {
-    const between = window.peaksSum > 0 ? resetsOf(window) : [];
-    const startMs = window.timeMs - between.length;
-    if (startMs > previousMs) for (const [i, value] of between.entries()) append(into, startMs + i, value);
-    append(into, window.timeMs, window.to);
-    previousMs = window.timeMs;
-  }
+  /** Values that differ by less are equal but for rounding. */
+  readonly slack: number;
 }
 
 /** Undefined if no counter has such aggregates, because a value is negative or infinite. */
@@ -72,6 +50,16 @@ export function counterWindows(aggregates: FloatAggregates): CounterWindow[] | u
 
   // From the last raw value backwards.
   const likelyEnd = (w: number): number => (mayOnlyRise(w) ? maximum(w) : mostAfterFall(w));
+  /** Where a window with a fall has ended, if the next one falls too. A single peak is the maximum of its window, or else lies below it. */
+  const endBetweenFalls = (w: number, beganAt: number, nextEnd: number): number => {
+    const most = likelyEnd(w);
+    const belowNextPeak = maximum(w + 1) + beganAt;
+    const isPossible = (value: number): boolean => value >= minimum(w) - slack && value <= most + slack;
+    if (nextEnd < maximum(w + 1) - slack) return isPossible(belowNextPeak) ? belowNextPeak : most;
+    const afterOwnPeak = likelyEnd(w - 1) + increase(w) - maximum(w);
+    const limit = beganAt < -slack ? belowNextPeak : Infinity;
+    return [afterOwnPeak, most, limit].find((value) => isPossible(value) && value <= limit + slack) ?? most;
+  };
   const windows: CounterWindow[] = [];
   let to = hasLast ? (counter.values[end] as number) : likelyEnd(length - 1);
   for (let w = length - 1; w >= 0; w--) {
@@ -82,30 +70,12 @@ export function counterWindows(aggregates: FloatAggregates): CounterWindow[] | u
     const hasFallen = likely > beganAt + slack && (w === 0 || (beganAt <= slack && !hasRisen));
     const exact = w === 0 || isNear(beganAt, likely) ? likely : Math.max(beganAt, minimum(w - 1));
     // Rounding must not look like a fall, nor add a peak.
-    const from = hasFallen ? likely : Math.min(exact, to);
+    const beforeFall = hasFallen && !mayOnlyRise(w - 1) ? endBetweenFalls(w - 1, beganAt, to) : likely;
+    const from = hasFallen ? beforeFall : Math.min(exact, isNear(exact, minimum(w)) ? minimum(w) : to);
     const peaksSum = hasFallen ? from - (isNear(beganAt, 0) ? 0 : beganAt) : 0;
     const top = Math.max(from, maximum(w)) + slack;
-    windows.push({ timeMs: timesMs[w] as number, from, to, peaksSum, minimum: minimum(w), top });
+    windows.push({ from, to, peaksSum, minimum: minimum(w), top, slack });
     to = from;
   }
   return windows.toReversed();
-}
-
-/** The values that must stand between `from` and `to`: the peaks, and a fall after each that is not followed by a lower value. */
-function resetsOf({ from, to, peaksSum, minimum, top }: CounterWindow): number[] {
-  const peaksCount = Math.min(peaksMax, Math.ceil(peaksSum / top));
-  const highest = Math.max(from, peaksSum / peaksCount);
-  const peaks = Array.from({ length: peaksCount }, (_, i) =>
-    i === 0 ? highest : (peaksSum - highest) / (peaksCount - 1),
-  );
-  const values = peaks.flatMap((peak, i) =>
-    (peaks[i + 1] ?? to) < peak ? peak : [peak, minimum < peak ? minimum : 0],
-  );
-  return highest === from ? values.slice(1) : values;
-}
-
-function append(into: SampleBuffer, timeMs: number, value: number): void {
-  into.reserve(1);
-  into.timestampsMs[into.count] = timeMs;
-  into.values[into.count++] = value;
 }

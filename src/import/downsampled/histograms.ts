@@ -3,6 +3,7 @@
 // That aggregate goes on through resets, and the next chunk begins with a raw value again. `rate` would take this fall for a
 // reset, and the whole value for an increase. So the resets are put back. No raw value tells where they were, but the averages
 // do: a chunk keeps its increase, and ends a little below its last raw value: by at most one window's increase for each reset.
+import { areEqualArrays } from '../../base/index.ts';
 import type { Buckets, NativeHistogram } from '../../model/index.ts';
 import { differentTimes, type HistogramAggregates } from './aggregates.ts';
 import type { ImportedHistogram } from '../chunk-samples.ts';
@@ -93,6 +94,21 @@ function livesOf(windows: readonly Window[]): Window[][] {
     lives.at(-1)?.push(window);
   }
   return lives;
+}
+
+/**
+ * Gives the histogram at a share of the way between two that follow each other. A gauge keeps the average of its window. Undefined for a
+ * counter that was reset between them, or whose buckets have other bounds.
+ */
+export function histogramBetween(
+  a: NativeHistogram,
+  b: NativeHistogram,
+): ((share: number) => NativeHistogram) | undefined {
+  if (b.isGauge) return () => b;
+  const isComparable =
+    a.schema === b.schema && a.zeroThreshold === b.zeroThreshold && areEqualArrays(a.customBounds, b.customBounds);
+  if (!isComparable || a.isGauge || exceeds(a, b)) return undefined;
+  return (share) => ({ ...combined(a, b, (x, y) => x + (y - x) * share), isReset: false });
 }
 
 /** Whether any bucket of `a` has more than that of `b`. */

@@ -6,6 +6,7 @@ import { SimDisk } from '../../../sim/disk.ts';
 import { testSeeds } from '../../../test/support/seeds.ts';
 import { mib, SeededRandom } from '../../base/index.ts';
 import {
+  noChoices,
   compressions,
   floatChunk,
   headChunksFile,
@@ -15,6 +16,7 @@ import {
   walSegment,
 } from '../../../test/fixtures/import/sources.ts';
 import { HeadFiles } from './files.ts';
+import { originOf } from '../stored-labels.ts';
 import { type ImportedHead, importHead } from './import-head.ts';
 
 const seedsCount = Number(process.env['WAL_SEEDS'] ?? 300);
@@ -37,7 +39,7 @@ async function read(files: Readonly<Record<string, Uint8Array>>): Promise<Import
   const disk = new SimDisk();
   for (const [path, bytes] of Object.entries(files)) putFile(disk, path, bytes);
   const opened = HeadFiles.open(disk, '');
-  const planned = { folder: '', labels: { external: [], added: [] }, fromMs: -Infinity };
+  const planned = { folder: '', origin: originOf(noChoices), fromMs: -Infinity };
   const before = process.cpuUsage();
   const imported = await importHead(opened, planned, { send: async () => {} });
   opened.close();

@@ -9,14 +9,14 @@ import type { FileWindow } from '../file-window.ts';
 import type { PlannedHead } from '../plan.ts';
 import { RecordReader } from '../record-reader.ts';
 import { type Sending, SeriesSender } from '../series-sender.ts';
-import { SeriesLabeller } from '../source-labels.ts';
+import { SeriesLabeller } from '../stored-labels.ts';
 import { isInRanges } from '../time-ranges.ts';
 import { readHeadChunks } from './chunks.ts';
 import type { HeadFiles } from './files.ts';
 import { FloatBatch } from './float-batch.ts';
 import { bookkeepingTypes, readHistogram, readLabels, recordType, SampleCursor, sampleRecords } from './records.ts';
 import { placeOf, readRecords } from './segments.ts';
-import { type HeadSeries, SeriesTable } from './series-table.ts';
+import { type HeadSeries, type SeriesFilter, SeriesTable } from './series-table.ts';
 
 /** With a long help, an entry takes a few hundred bytes. */
 const metadataPerRequest = 1000;
@@ -38,8 +38,13 @@ export interface ImportedHead {
 }
 
 /** Sends all that can be read. Throws the errors of `send` and of the disk. */
-export function importHead(files: HeadFiles, planned: PlannedHead, sending: Sending): Promise<ImportedHead> {
-  return new HeadImport(planned, sending).run(files);
+export function importHead(
+  files: HeadFiles,
+  planned: PlannedHead,
+  sending: Sending,
+  isWanted?: SeriesFilter,
+): Promise<ImportedHead> {
+  return new HeadImport(planned, sending, isWanted).run(files);
 }
 
 class HeadImport {
@@ -50,10 +55,10 @@ class HeadImport {
   readonly #damage = new Damage();
   readonly #found = { exemplarsCount: 0, lastMs: -Infinity, namelessCount: 0, outOfOrderCount: 0, isUnfinished: false };
 
-  constructor({ labels, fromMs }: PlannedHead, sending: Sending) {
+  constructor({ origin, fromMs }: PlannedHead, sending: Sending, isWanted: SeriesFilter | undefined) {
     this.#fromMs = fromMs;
     this.#sender = new SeriesSender(sending);
-    this.#table = new SeriesTable(new SeriesLabeller(labels));
+    this.#table = new SeriesTable(new SeriesLabeller(origin), isWanted);
   }
 
   async run({ wal, wbl, chunks, gaps }: HeadFiles): Promise<ImportedHead> {

@@ -9,7 +9,7 @@ import {
   spannedBuckets,
 } from '../../model/index.ts';
 import type { RecordReader } from '../record-reader.ts';
-import type { RawLabel } from '../source-labels.ts';
+import type { RawLabel } from '../stored-labels.ts';
 
 export const recordType = { series: 1, tombstones: 3, exemplars: 4, metadata: 6 } as const;
 /** Notes for Prometheus's own start: which late chunks it has written, and where it has cut the WAL. */

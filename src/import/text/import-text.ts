@@ -1,6 +1,7 @@
 // Imports the samples of a text file of any supported format into a node. An unreadable line stops the import with an
 // error. A node ignores samples that it has already, so the file can be corrected and imported again.
 import { kib, TimbalaError } from '../../base/index.ts';
+import type { Labels } from '../../model/index.ts';
 import type { DiskFile } from '../../ports/index.ts';
 import {
   type ExpositionReading,
@@ -43,6 +44,7 @@ export interface TextImport {
   readonly reading: TextReading;
   /** Labels that each series gets unless it has them. */
   readonly labels: TextLabels;
+  readonly relabel?: (labels: Labels) => Labels;
   readonly send: SendWrite;
   /** Makes an empty temporary file. Only a text with millions of samples needs one. */
   readonly openScratch: () => DiskFile;
@@ -66,6 +68,7 @@ export async function importText(file: TextImport): Promise<ImportedText> {
   const requests = new WriteRequests(file.send);
   const samples = new SampleSender({
     labels: file.labels,
+    relabel: file.relabel,
     send: (body) => requests.add(body),
     onSample: (series, timeMs, high, low) => ledger.add(series, timeMs, high, low, source?.line ?? 1),
   });

@@ -24,6 +24,7 @@ export interface RulesState {
   readonly externalUrl: string;
   /** The external labels of the Prometheus Operator, as pairs. */
   readonly generatedLabels: readonly string[];
+  readonly isScraping: boolean;
   /** Whether this node scrapes, and gives the series its external labels. */
   readonly storesExternalLabels: boolean;
   /** Whether it leaves out those that are named like replica labels. */
@@ -58,6 +59,8 @@ export type RulesHandlers = {
   readonly troubles: (tenants: Tenants) => string[];
   /** The same for rules that leave out series of deltas. */
   readonly ignoredDeltas: (tenants: Tenants) => string[];
+  /** The same for rules that select a bound as Prometheus 2 spells it, if this node scrapes. */
+  readonly wholeBounds: (tenants: Tenants) => string[];
   /** A sentence about the groups that keep missing evaluations, if there are any. */
   readonly overruns: (tenants: Tenants) => string[];
   readonly delivery: (tenants: Tenants) => AlertDelivery;

@@ -44,6 +44,8 @@ export interface SendingOptions {
   /** Labels that each series gets. One that has such a label keeps its own value, unless `replacesLabels`. */
   readonly labels: TextLabels;
   readonly replacesLabels?: boolean;
+  /** Changes the labels of a series last. */
+  readonly relabel?: ((labels: Labels) => Labels) | undefined;
   /** Of one request, if fewer than usual. */
   readonly samplesMax?: number;
   /** Takes the body of a request. Resolves when another one may be sent. */
@@ -114,7 +116,8 @@ export class SampleSender {
 
   /** A series that the caller keeps itself. Throws TextProblem. */
   newSeries(read: TextLabels): ImportedSeries {
-    const labels = checkedLabels(read, this.#options);
+    const checked = checkedLabels(read, this.#options);
+    const labels = this.#options.relabel?.(checked) ?? checked;
     return new ImportedSeries(
       encodeLabelFields(labels.entries()),
       this.#seriesCount++ < namedMax ? labels.toString() : '',

@@ -5,11 +5,11 @@ import type { PieceWindow } from '../../model/index.ts';
 import type { Disk, Random } from '../../ports/index.ts';
 import { compressionLevelOf, levelOfWindow, type PartSeries, PartWriter } from '../../storage/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
-import type { PieceThreadNeeds } from './protocol.ts';
+import type { PassNeeds } from './protocol.ts';
 
 const indexMemoryBytesMax = 128 * mib;
 
-export interface CutterPorts extends Pick<PieceThreadNeeds, 'store'> {
+export interface CutterPorts extends Pick<PassNeeds, 'store'> {
   /** A directory that no other thread uses. */
   readonly disk: Disk;
   readonly kernel: PagesKernel;
@@ -19,14 +19,17 @@ export interface CutterPorts extends Pick<PieceThreadNeeds, 'store'> {
 export class PartCutter implements AsyncDisposable {
   readonly #window: PieceWindow;
   readonly #bytesMax: number;
+  readonly #indexBytesMax: number;
   readonly #ports: CutterPorts;
   #writer: PartWriter | undefined;
   #partsCount = 0;
   #storing = Promise.resolve();
 
-  constructor(window: PieceWindow, bytesMax: number, ports: CutterPorts) {
-    this.#window = window;
-    this.#bytesMax = bytesMax;
+  /** `cuttersCount`: how many share `bytesMax` and the memory for indexes. */
+  constructor({ startMs, endMs }: PieceWindow, bytesMax: number, cuttersCount: number, ports: CutterPorts) {
+    this.#window = { startMs, endMs };
+    this.#bytesMax = bytesMax / cuttersCount;
+    this.#indexBytesMax = indexMemoryBytesMax / cuttersCount;
     this.#ports = ports;
   }
 
@@ -37,7 +40,7 @@ export class PartCutter implements AsyncDisposable {
   /** `after`: the labels of the series before, also if an earlier run has stored it. Throws the errors of the disk and of `store`. */
   async add(series: PartSeries, after: Uint8Array | undefined): Promise<void> {
     const writer = this.#writer;
-    if (writer && (writer.sizeBytes >= this.#bytesMax || writer.indexMemoryBytes >= indexMemoryBytesMax))
+    if (writer && (writer.sizeBytes >= this.#bytesMax || writer.indexMemoryBytes >= this.#indexBytesMax))
       await this.#cut(after);
     (this.#writer ??= this.#begin(after)).add(series);
   }
@@ -66,7 +69,12 @@ export class PartCutter implements AsyncDisposable {
     if (!this.#writer) return;
     await this.#storing;
     const { samplesCount, minTimeMs } = this.#writer.finish(through).meta;
-    this.#storing = this.#ports.store({ directory: this.#directory, samplesCount, oldestMs: minTimeMs });
+    this.#storing = this.#ports.store({
+      window: this.#window,
+      directory: this.#directory,
+      samplesCount,
+      oldestMs: minTimeMs,
+    });
     // The next cut throws its error.
     this.#storing.catch(() => undefined);
     this.#writer = undefined;

@@ -1,8 +1,9 @@
-// The files of a window's blocks in a thread, which reads them through the command.
+// The files of a job's blocks for its pass, which reads them through the command.
 import { kib, mib } from '../../base/index.ts';
 import type { BlockFiles } from '../block.ts';
+import { join, readWhole, sizeOf, type SourceTree } from '../file-window.ts';
 import { notInBucket, objectPageBytes, ObjectWindow } from '../object-window.ts';
-import type { PieceThreadNeeds, RelayedFile, WindowJob } from './protocol.ts';
+import type { PassNeeds, PassOrder, RelayedFile } from './protocol.ts';
 
 /** For the pages of all blocks together. */
 const pagesBytesMax = 128 * mib;
@@ -10,7 +11,7 @@ const pagesBytesMax = 128 * mib;
 const pagesPerBlock = 8;
 const pageBytesMin = 32 * kib;
 
-export function relayedFiles({ files, blocks }: WindowJob, read: PieceThreadNeeds['read']): BlockFiles {
+export function relayedFiles({ files, blocks }: PassOrder, read: PassNeeds['read']): BlockFiles {
   const evenBytes = Math.floor(pagesBytesMax / pagesPerBlock / blocks.length);
   const pageBytes = Math.min(objectPageBytes, Math.max(pageBytesMin, evenBytes));
   const fileAt = (path: string): RelayedFile => {
@@ -33,4 +34,17 @@ export function relayedFiles({ files, blocks }: WindowJob, read: PieceThreadNeed
       },
     },
   };
+}
+
+/** Those of one block. A file that has vanished has no bytes, so the pass finds the block damaged. */
+export function filesOf(tree: SourceTree, directory: string): [path: string, file: RelayedFile][] {
+  const chunks = join(directory, 'chunks');
+  const tombstones = join(directory, 'tombstones');
+  const segments = tree.exists(chunks) ? tree.list(chunks).map(({ name }) => join(chunks, name)) : [];
+  const large = [join(directory, 'index'), ...segments].map((path): [string, RelayedFile] => [
+    path,
+    { sizeBytes: sizeOf(tree, path) },
+  ]);
+  const contents = tree.exists(tombstones) ? readWhole(tree, tombstones) : undefined;
+  return contents ? [...large, [tombstones, { sizeBytes: contents.length, contents }]] : large;
 }

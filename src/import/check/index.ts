@@ -1,0 +1,2 @@
+export { earlierImportText } from './advice.ts';
+export { checkPlan, StreamCheck } from './check.ts';
