@@ -176,7 +176,7 @@ test('an import counts each cause for which the node has not stored samples, and
   const [first, ...causes] = (await commands.run(node, 'import', file).catch(errorMessage)).split('\n    ');
   assert.match(first ?? '', /^IMPORT_INCOMPLETE: SAMPLES_SKIPPED: the node skipped 60,003 samples/);
   const expected = [
-    /^OUT_OF_BOUNDS_OLD, 2 samples: series .*old.* --retention$/,
+    /^OUT_OF_BOUNDS_OLD, 2 samples: they are from before .* --retention\./,
     /^OUT_OF_BOUNDS_OLD, 60,000 samples: series .*brief.* the retention that the limits set/,
     /^SERIES_LIMIT, 1 sample: series .*wide.* its limit of 2 active series/,
   ];
@@ -248,9 +248,9 @@ test('an import fails if a stored value wins, and succeeds after the advised del
   const refusal = await importOf(100, 90, 300).then(assert.fail, errorMessage);
   assert.match(
     refusal,
-    /^IMPORT_INCOMPLETE: SAMPLES_DIFFER: .* 1 sample,.*sales has 9000 at 2024-01-01T00:00:01.000Z, and not 90/,
+    /^IMPORT_INCOMPLETE: SAMPLES_DIFFER: .* 2 samples\..*sales has 9000 at 2024-01-01T00:00:01.000Z, and not 90/,
   );
-  assert.match(commands.told, /^Imported in part: 2 samples/);
+  assert.match(commands.told, /^Imported in part: 1 sample /);
   const [, from = '', to = ''] = /series from (\S+) to (\S+)/.exec(refusal) ?? [];
   const body = new URLSearchParams({ 'match[]': 'sales', start: from, end: to });
   await fetch(`${node.url}/api/v1/admin/tsdb/delete_series`, { method: 'POST', body });
