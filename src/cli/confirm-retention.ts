@@ -4,6 +4,7 @@ import { limitsName } from '../documents/index.ts';
 import { formatDuration } from '../promql/numbers/index.ts';
 import type { RetentionPreview, ShownHiding } from '../server/index.ts';
 import { askApi, type AskedNode } from '../client/index.ts';
+import { readStoredLimits, voidEntriesOf } from '../limits/index.ts';
 import { type ConfirmPorts, demandYes } from './confirm.ts';
 
 /** The entries that are new or shorter. Throws LIMITS_INVALID. */
@@ -22,12 +23,22 @@ function previewOf(node: AskedNode, { tenant, match, hiddenBeforeMs }: ShownHidi
   return askApi(node, 'admin/retention/preview', asked);
 }
 
+/** A node refuses to review entries that never apply, but a backup of an earlier release may have some. They hide nothing. */
+function withoutVoidEntries(text: string): string {
+  type Scope = { retention: unknown[]; tenants: Record<string, Scope> };
+  const { limits, content } = readStoredLimits(text, limitsName);
+  const copy = structuredClone(content) as Scope;
+  for (const { tenant, index } of voidEntriesOf(limits).reverse())
+    (tenant === undefined ? copy : copy.tenants[tenant])?.retention.splice(index, 1);
+  return JSON.stringify(copy);
+}
+
 /**
  * Whether these limits would hide a stored sample at `nowMs`. A node counts ages from its newest sample, which after a restore may be old.
  * The first write would end that.
  */
 export async function wouldHide(node: AskedNode, text: string, nowMs: number): Promise<boolean> {
-  for (const entry of await hidingsOf(node, text)) {
+  for (const entry of await hidingsOf(node, withoutVoidEntries(text))) {
     const hiddenBeforeMs = Math.max(entry.hiddenBeforeMs, nowMs - entry.keepMs);
     if ((await previewOf(node, { ...entry, hiddenBeforeMs })).firstDayMs !== null) return true;
   }

@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { beside, count, errorMessage, tableRows, TimbalaError } from '../base/index.ts';
 import { type DocumentChange, groupOfName, limitsName } from '../documents/index.ts';
-import { parseLimits } from '../limits/index.ts';
+import { parseLimits, voidEntryRefusal } from '../limits/index.ts';
 import { compileRegex, defaultTenant, Labels } from '../model/index.ts';
 import { findFiles, NodeHashes, operatorFiles, readTextSync, settingChecks } from '../node/index.ts';
 import { changeOf, documentsOfFiles, groupsOfFile, parseRuleFile } from '../rules/index.ts';
@@ -112,6 +112,9 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
         `${each.path} is empty. A node that has loaded rules from it rejects the empty file; to remove them, write groups: [] into it.\n`,
       );
   }
+  const limits = parseLimits(settings.limits ?? '', path);
+  const refusal = voidEntryRefusal(limits);
+  if (refusal) throw new TimbalaError('CONFIG_FILE', `${path}: timbala.limits: ${refusal}`);
   for (const note of notes) ports.print(`${note}\n`);
   for (const warning of [...warnings, ...scraping.idle, ...forward.idle, ...(isScraping ? forward.ignored : [])])
     ports.tell(`A setting has no effect: ${warning}.\n`);
@@ -122,8 +125,7 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
       ports.tell(
         `With retry_on_http_429: false, samples are dropped whenever ${name} limits their rate. Remove that line to retry them.\n`,
       );
-    const { drop, tenants } = parseLimits(settings.limits ?? '', path);
-    if (drop.length > 0 || tenants.get(tenant)?.drop.length)
+    if (limits.drop.length > 0 || limits.tenants.get(tenant)?.drop.length)
       ports.tell(
         `The drop selectors of timbala.limits do not stop forwarding to ${name}; use write_relabel_configs for that.\n`,
       );

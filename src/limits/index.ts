@@ -6,3 +6,4 @@
 // - server/limits/: gives each new text of the document to those two, and shows operators what follows from it.
 export type { Limits, RetentionEntry, TenantLimits } from './limits.ts';
 export { limitsAt, limitsSection, parseLimits, readStoredLimits, selectorShape } from './parse.ts';
+export { voidEntriesOf, voidEntryRefusal } from './void-entries.ts';

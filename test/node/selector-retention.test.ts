@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { dayMs, hourMs, minuteMs, windowMs } from '../../src/base/index.ts';
 import { nodeAt } from '../../src/client/index.ts';
-import { confirmRetention } from '../../src/cli/confirm-retention.ts';
+import { confirmRetention, wouldHide } from '../../src/cli/confirm-retention.ts';
 import { startTestNode, until } from '../fixtures/server/node.ts';
 import { command, pages, Shell } from '../support/documented-commands.ts';
 import { data, entriesAt, fill, nowMs, oldEnvs, oldMs, setLimits, short, skippedAt } from './old-samples.ts';
@@ -65,4 +65,39 @@ test('the command shows what it hides and asks, late samples are refused, and th
   await setLimits(url, '');
   await until(async () => (await entriesAt(url)).length === 0, 'the entry is gone');
   assert.deepEqual(await oldEnvs(url), ['prod,test']);
+});
+
+test('an entry that never applies stops a first start, a reload and the commands, but not a node that has data', async (context) => {
+  const shell = new Shell();
+  context.after(() => shell.close());
+  const path = join(shell.directory, 'timbala.yml');
+  const limitsWith = (keep: string, more = {}) => ({
+    retention: [{ keep }, { match: '{team="billing"}', keep: '5y' }],
+    ...more,
+  });
+  const write = (limits: object): void => writeFileSync(path, JSON.stringify({ timbala: { limits } }));
+  const refusal = /keeps \{team=\\?"billing\\?"\} for 5y never applies.*\{team!=\\?"billing/;
+  write(limitsWith('1y'));
+  assert.match(await shell.run('! timbala config check timbala.yml'), refusal);
+  await assert.rejects(startTestNode(undefined, { 'config-file': path }), refusal);
+
+  const first = await startTestNode();
+  await first.node.ready;
+  const answering = { print: () => {}, ask: async () => 'y' };
+  const text = JSON.stringify(limitsWith('1y'));
+  await assert.rejects(confirmRetention(nodeAt(first.url), text, true, answering), refusal);
+  assert.equal(await wouldHide(nodeAt(first.url), text, Date.now()), false, 'a restore may bring such limits');
+  await first.node.close();
+
+  const { node, url } = await startTestNode(first.disk, { 'config-file': path });
+  context.after(() => node.close());
+  await node.ready;
+  await until(
+    async () => refusal.test(await (await fetch(`${url}/api/v1/status/node`)).text()),
+    'Status names the entry',
+  );
+  write(limitsWith('1y', { series: 1000 }));
+  await node.reload();
+  write(limitsWith('2y'));
+  await assert.rejects(node.reload(), refusal);
 });

@@ -75,6 +75,7 @@ class Host {
         spawn: () => assert.fail('these files are small'),
         readRuleFiles: async (all) => documentsOfFiles(all),
         apply: async (file) => void (this.applied = file),
+        limitsRefusal: async () => undefined,
         followLimits: async () => undefined,
       },
     );

@@ -4,7 +4,7 @@
 // A start is the exception, because it has no earlier file to keep. After a mistake that leaves the rest readable, it applies the rest.
 // It then removes no limits, and reports the mistake like a reload.
 import type { Problem } from '../../api/index.ts';
-import { hasCode, secondMs } from '../../base/index.ts';
+import { hasCode, secondMs, TimbalaError } from '../../base/index.ts';
 import { limitsName } from '../../documents/index.ts';
 import type { ConfigFile } from '../../documents/yaml/index.ts';
 import {
@@ -47,6 +47,8 @@ export interface ConfigurationOptions<Settings extends KnownSettings> extends Pi
   spawn(): WorkerHandle;
   /** If it rejects, it must have changed nothing. */
   apply(settings: Partial<Settings>): Promise<void>;
+  /** Why the limits of a new file must not replace those of the file before. Undefined if they may. */
+  limitsRefusal(text: string, earlierText: string | undefined): Promise<string | undefined>;
   /** Called when `confirmsLimits` may have changed. Resolves when storage follows the limits. Must not reject. */
   followLimits(): Promise<void>;
 }
@@ -144,6 +146,7 @@ export class NodeConfiguration<Settings extends KnownSettings = KnownSettings> {
     const checked = await checkNodeFile(file, { settingChecks, readRuleFiles });
     const mistake = checked.mistake ?? vanished.mistake;
     if (mistake && !isStart) throw mistake;
+    if (!isStart) await this.#reviewLimits(checked);
     await this.#apply({ ...checked, mistake }, waits || vanished.mistake !== undefined);
     this.#file = { ...file, source: sourceOf(file) };
     if (!mistake) this.readMs = clock.nowMs();
@@ -166,6 +169,13 @@ export class NodeConfiguration<Settings extends KnownSettings = KnownSettings> {
     if (waits) return 'later';
     this.#awaySinceMs = undefined;
     return undefined;
+  }
+
+  async #reviewLimits({ documents }: CheckedFile<Settings>): Promise<void> {
+    const text = documents.limits?.[0]?.text;
+    const earlierText = this.#inForce?.documents.limits?.[0]?.text;
+    const refusal = text && text !== earlierText && (await this.#options.limitsRefusal(text, earlierText));
+    if (refusal) throw new TimbalaError('CONFIG_FILE', `${this.#options.path}: timbala.limits: ${refusal}`);
   }
 
   /** `keepsRules`: the groups that are in force stay for now. */

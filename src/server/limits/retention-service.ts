@@ -11,8 +11,15 @@ import {
   TimbalaError,
 } from '../../base/index.ts';
 import { type DocumentSet, limitsName } from '../../documents/index.ts';
-import type { TenantLimits } from '../../limits/index.ts';
-import { hiddenBeforeMsOf, type KeepEntry, type WantedRetention, whereLimitsChange } from '../../model/index.ts';
+import type { Limits, TenantLimits } from '../../limits/index.ts';
+import {
+  hasTenant,
+  hiddenBeforeMsOf,
+  type KeepEntry,
+  type Tenants,
+  type WantedRetention,
+  whereLimitsChange,
+} from '../../model/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
 import type { ClusterMember } from '../cluster/member.ts';
 import type { SettingSources } from '../documents/setting-sources.ts';
@@ -37,6 +44,8 @@ export interface RetentionServiceOptions {
   /** Undefined on a single node. It returns undefined while the node starts. */
   readonly member: (() => ClusterMember | undefined) | undefined;
 }
+
+const voidEntriesListedMax = 5;
 
 export class RetentionService {
   readonly #options: RetentionServiceOptions;
@@ -96,19 +105,33 @@ export class RetentionService {
     return { retention, drop: scopes.flatMap((scope) => scope.drop) };
   }
 
-  /** The entries of a text that are new, or shorter than before. Throws LIMITS_INVALID, also if one is longer than `--retention`. */
+  /** Undefined unless the text adds an entry that can never apply, beyond those in force and those of `earlierText`. */
+  async voidEntryRefusal(text: string, earlierText = ''): Promise<string | undefined> {
+    const { readStoredLimits, voidEntryRefusal } = await import('../../limits/index.ts');
+    const read = (each: string): Limits => readStoredLimits(each, limitsName).limits;
+    const { current } = this.#options.limits;
+    return voidEntryRefusal(read(text), this.#timeMs, [read(earlierText), ...(current ? [current] : [])]);
+  }
+
+  /** They name selectors, so they are only of these tenants. */
+  async voidEntryProblems(tenants: Tenants): Promise<Problem[]> {
+    const { current } = this.#options.limits;
+    if (!current || this.#entries.length === 0) return [];
+    const { voidEntriesOf } = await import('../../limits/index.ts');
+    return voidEntriesOf(current, this.#timeMs)
+      .filter(({ tenant }) => tenant === undefined || hasTenant(tenants, tenant))
+      .slice(0, voidEntriesListedMax)
+      .map(({ what, remedy }) => ({ level: 'warning', what: `In the limits, ${what}.`, remedy: `${remedy}.` }));
+  }
+
+  /** The entries of a text that are new, or shorter than before. Throws LIMITS_INVALID, also if one can never apply. */
   async review(text: string): Promise<ShownHiding[]> {
     const { parseLimits } = await import('../../limits/index.ts');
+    const limits = parseLimits(text, limitsName);
+    const refusal = await this.voidEntryRefusal(text);
+    if (refusal) throw new TimbalaError('LIMITS_INVALID', `${limitsName}: ${refusal}`);
     const before = new Map(this.#entries.map(({ selector, keepMs }) => [selector, keepMs]));
-    const entries = keepEntriesOf(parseLimits(text, limitsName));
-    const changed = entries.filter(({ selector, keepMs }) => keepMs !== before.get(selector));
-    const long = changed.find(({ keepMs }) => keepMs > this.#timeMs);
-    if (long) {
-      const what = `a retention entry keeps ${shownKeep(long).match || 'all series'} for ${retentionText(long.keepMs)}`;
-      const why = `but --retention keeps nothing for more than ${retentionText(this.#timeMs)}`;
-      throw new TimbalaError('LIMITS_INVALID', `${limitsName}: ${what}, ${why}. Raise that first`);
-    }
-    const shorter = changed.filter(({ selector, keepMs }) => keepMs < (before.get(selector) ?? Infinity));
+    const shorter = keepEntriesOf(limits).filter(({ selector, keepMs }) => keepMs < (before.get(selector) ?? Infinity));
     if (shorter.length === 0) return [];
     const { storedUntilMs } = await this.#options.compactor.call('report', undefined);
     const presentMs = Math.min(this.#options.clock.nowMs(), storedUntilMs);

@@ -2,7 +2,7 @@
 import { type LimitsInForce, overseenBy, type SettingsPage, statusHandler, tenantsOf } from '../../api/index.ts';
 import { fallBackTo, type RpcPeer } from '../../base/index.ts';
 import type { Members } from '../../cluster/members/index.ts';
-import { limitsSection, placeIn } from '../../model/index.ts';
+import { limitsSection, placeIn, type Tenants } from '../../model/index.ts';
 import type { NodeConfig } from '../ground/config.ts';
 import type { FeatureProblems, FileInForce, NodeFeature, NodeView } from '../ground/feature.ts';
 import { type MetricFamily, single } from '../ground/metric-registry.ts';
@@ -75,8 +75,9 @@ export class LimitsService implements NodeFeature<string | undefined> {
     return [...ofSeries, single('timbala_retention_shortened', help, Number(isShortened))];
   }
 
-  problems({ storage, headMinMs }: NodeView): FeatureProblems {
-    return { problems: this.retention.problems(storage, headMinMs) };
+  async problems({ storage, headMinMs }: NodeView, tenants: Tenants): Promise<FeatureProblems> {
+    const { retention } = this;
+    return { problems: [...retention.problems(storage, headMinMs), ...(await retention.voidEntryProblems(tenants))] };
   }
 
   async shownSettings(file: FileInForce): Promise<Partial<SettingsPage>> {
