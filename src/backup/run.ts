@@ -60,8 +60,6 @@ export interface BackupOptions {
   readonly takesOver?: boolean;
   /** Ends the run after the present object. */
   readonly signal?: AbortSignal;
-  /** Gets each name of the run's list before it is written. */
-  readonly onNamed?: (name: string) => void;
   readonly onProgress?: (progress: BackupProgress) => void;
   /** Gets what is wrong with earlier backups. It does not hinder this one. */
   readonly warn: (text: string) => void;
@@ -333,7 +331,6 @@ class BackupRun {
     }
     const name = backupName(this.#facts.nowMs, randomHex(this.#options.random, 4));
     this.#names.push(name);
-    this.#options.onNamed?.(name);
     return writeAs(name);
   }
 

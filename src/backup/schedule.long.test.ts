@@ -21,7 +21,9 @@ class Members {
   readonly offsetsMs = [0, 0, 0];
   readonly #startMs = this.origin.time;
   readonly #timers = new Map<number, { readonly dueMs: number; readonly run: () => void }>();
-  readonly schedules: readonly BackupSchedule[];
+  readonly schedules: BackupSchedule[];
+  /** The rank of a member that says that it is at work, whatever its schedule does. */
+  workingRank: number | undefined;
 
   constructor(changes: Partial<BackupSettings> = {}) {
     this.schedules = this.clients.map((client, rank) => this.#scheduleOf(client, rank, changes));
@@ -46,7 +48,14 @@ class Members {
       random: new SimRandom(rank),
     };
     const standing = async () => ({ id: this.origin.id, rank });
-    return new BackupSchedule(settings, { ...ports, origin: this.origin, openObjects: async () => client, standing });
+    const isOtherAtWork = async () => this.workingRank !== undefined && this.workingRank !== rank;
+    const openObjects = async () => client;
+    return new BackupSchedule(settings, { ...ports, origin: this.origin, openObjects, standing, isOtherAtWork });
+  }
+
+  restart(rank: number): void {
+    this.schedules[rank]?.stop();
+    this.schedules[rank] = this.#scheduleOf(this.clients[rank] as SimObjectStore, rank, {});
   }
 
   /** Returns these events of the time, each with its minute and its member. */
@@ -70,11 +79,11 @@ test('only the first member runs, at the multiples of the interval, and prunes; 
   const members = new Members();
   const done = ['0 0 backup-done', '360 0 backup-done', '720 0 backup-done', '720 0 backups-pruned'];
   assert.deepEqual(await members.pass(13 * hourMs, /done|failed|pruned/), done);
-  for (const schedule of members.schedules) {
+  for (const [rank, schedule] of members.schedules.entries()) {
     const { last, nextMs, failure } = schedule.status();
     assert.deepEqual(
       [last?.beganMs, nextMs, failure],
-      [members.origin.time - hourMs, members.origin.time + 5 * hourMs, null],
+      [members.origin.time - hourMs, members.origin.time + 5 * hourMs + rank * 3 * minuteMs, null],
     );
   }
 });
@@ -104,13 +113,13 @@ test('the next member steps in if the first is away, or cannot reach the place',
   assert.equal(members.schedules[1]?.status().failure, null);
 });
 
-test('a run that keeps failing is repeated, and after an hour without progress another member takes it up', async () => {
+test('a run that keeps failing is repeated, and the next member takes it up in its turn', async () => {
   const members = new Members();
   (members.clients[0] as SimObjectStore).onOperation = ({ key }) => {
     if (key.startsWith('pieces/metadata')) throw new TimbalaError('OBJECTS_FAILED', 'no answer');
   };
-  const failed = [0, 1, 6, 26].map((minute) => `${minute} 0 backup-failed`);
-  assert.deepEqual(await members.pass(3 * hourMs), [...failed, '89 1 backup-done']);
+  const failed = [0, 1].map((minute) => `${minute} 0 backup-failed`);
+  assert.deepEqual(await members.pass(3 * hourMs), [...failed, '3 1 backup-done']);
   assert.deepEqual(
     members.schedules.map((schedule) => schedule.status().failure),
     [null, null, null],
@@ -178,13 +187,41 @@ test('a backup from the future is never the last success, also when its time has
   assert.deepEqual(members.schedules[0]?.status().last, last);
 });
 
-test('an unfinished list that the store dates in the future delays a run by an hour', async () => {
+test('after a restart, the unfinished list of an interrupted run delays nothing', async () => {
   const members = new Members();
-  const ahead = new SimObjectStore({ nowMs: () => members.origin.time + 400 * dayMs }, members.objects.objects);
-  ahead.onOperation = ({ kind, key }) => assert.ok(kind !== 'put' || !key.startsWith('pieces/'));
-  await assert.rejects(members.origin.backUp(ahead));
+  const interrupted = new SimObjectStore({ nowMs: () => members.origin.time }, members.objects.objects);
+  interrupted.onOperation = ({ kind, key }) => assert.ok(kind !== 'put' || !key.startsWith('pieces/'));
+  await assert.rejects(members.origin.backUp(interrupted));
   members.origin.time -= 1000;
-  assert.deepEqual(await members.pass(2 * hourMs), ['60 0 backup-done']);
+  members.restart(0);
+  assert.deepEqual(await members.pass(2 * hourMs), ['0 0 backup-done']);
+});
+
+test('members wait while another is at work, and each then runs at the time that its status has named', async () => {
+  const members = new Members();
+  members.schedules[0]?.stop();
+  members.workingRank = 0;
+  assert.deepEqual(await members.pass(2 * hourMs), []);
+  members.workingRank = undefined;
+  const minutesUntil = (rank: number): number =>
+    ((members.schedules[rank]?.status().nextMs ?? 0) - members.origin.time) / minuteMs;
+  assert.deepEqual([minutesUntil(1), minutesUntil(2)], [3, 6]);
+  assert.deepEqual(await members.pass(hourMs), ['123 1 backup-done']);
+});
+
+test('a run counts as at work until it has shown no progress for an hour', async () => {
+  const members = new Members();
+  const [first] = members.schedules as [BackupSchedule];
+  const seen: boolean[] = [];
+  (members.clients[0] as SimObjectStore).onOperation = ({ kind, key }) => {
+    if (kind !== 'put' || !key.startsWith('pieces/') || seen.length > 0) return;
+    seen.push(first.isAtWork);
+    members.origin.time += hourMs;
+    seen.push(first.isAtWork);
+    members.origin.time -= hourMs;
+  };
+  await members.pass(minuteMs);
+  assert.deepEqual([...seen, first.isAtWork], [true, false, false]);
 });
 
 test('a place that has lost its backups is shown at once, gets nothing, and is used again when they are back', async () => {

@@ -1,5 +1,6 @@
-// Backups that a node makes by itself. Members agree on nothing: each looks at the place, and runs a backup that is due unless the place
-// shows that another is at work. They look one after the other, so usually only the first runs. Two runners would only waste work.
+// Backups that a node makes by itself. Members agree on nothing: each looks at the place, and runs a backup that is due unless another
+// member says that it is at work. They take turns, so usually only the first runs. Two runners would only waste work.
+// An unfinished list proves nothing: its runner may be this node before a restart.
 //
 // Only the time of a backup follows the clock. Waits are monotonic, and a backup from the future does not count as the last one.
 import { errorMessage, hourMs, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
@@ -14,11 +15,11 @@ import { type KeepRule, pruneBackups } from './prune.ts';
 import { type BackupProgress, runBackup } from './run.ts';
 
 const lookIntervalMs = minuteMs;
-/** Longer than two looks, so that a member sees the list of the one before it. */
+/** Longer than two looks, so that a member sees the run of the one before it. */
 const turnMs = 3 * minuteMs;
-/** A run that has shown no progress for this long has probably ended. */
+/** A run that has shown no progress for this long is probably stuck, and no member waits for it. */
 const silenceMsMax = hourMs;
-/** After failures in a row. The last is longer than `silenceMsMax`, so that another member gets its turn. */
+/** After failures in a row. Other members get their turns in the longer pauses. */
 const retriesMs = [minuteMs, 5 * minuteMs, 20 * minuteMs, 2 * hourMs];
 
 export interface BackupSettings {
@@ -53,13 +54,8 @@ export interface SchedulePorts {
   readonly origin: RunningOrigin;
   /** The id of the cluster, and how many living members come before this one. Undefined while the node is not ready. */
   readonly standing: () => Promise<{ readonly id: string; readonly rank: number } | undefined>;
-}
-
-/** Of one state of a list, as this node found it at first sight. */
-interface Sighting {
-  readonly isFromFuture: boolean;
-  /** Monotonic. */
-  readonly writtenMs: number;
+  /** Whether the schedule of another member `isAtWork`. */
+  readonly isOtherAtWork: () => Promise<boolean>;
 }
 
 export class BackupSchedule {
@@ -70,7 +66,8 @@ export class BackupSchedule {
   #objects: ObjectStore | undefined;
   #timer: Timer | undefined;
   #history: History | undefined;
-  readonly #sightings = new WeakMap<KnownList, Sighting>();
+  /** For each state of a list: whether it lay in the future when this node first saw it. */
+  readonly #wasInFuture = new WeakMap<KnownList, boolean>();
   /** The cluster that may use the place as `#history` has it. */
   #checkedId: string | undefined;
   /** The single nodes from which it has grown. Their backups count as its own. */
@@ -85,10 +82,12 @@ export class BackupSchedule {
   #failuresCount = 0;
   /** Stays true if the prune fails, so that this is shown until the next run. */
   #isPruning = false;
-  /** Monotonic: since when a backup has been due, as far as this node knows. Nodes that start together take their turns from then on. */
-  #dueSinceMs: number | undefined;
-  /** The lists of runs that have failed here. They show no work of another member. */
-  readonly #ownNames = new Set<string>();
+  /** Monotonic: since when a backup has been due while no other member was at work. The members' turns count from then. */
+  #freeSinceMs: number | undefined;
+  /** How many living members came before this one at the last look. */
+  #rank = 0;
+  /** Monotonic: when the run of this node has last shown progress. Undefined between runs. */
+  #advancedMs: number | undefined;
 
   constructor(settings: BackupSettings, ports: SchedulePorts) {
     this.#settings = settings;
@@ -106,17 +105,28 @@ export class BackupSchedule {
   status(): ScheduleStatus {
     const { clock } = this.#ports;
     const last = this.#last;
-    const pauseMs = Math.max(0, (this.#failure?.retryMs ?? -Infinity) - clock.monotonicMs());
     return {
       place: this.#objects?.place ?? null,
       everyMs: this.#settings.everyMs,
       last: last ? { name: last.name, beganMs: last.beganMs, sizeBytes: last.savedBytes } : null,
-      nextMs: Math.max(this.#dueMs, Math.round(clock.nowMs() + pauseMs)),
+      nextMs: Math.round(clock.nowMs() + this.#waitMs),
       progress: this.#progress ?? null,
       failure: this.#failure?.reason ?? null,
       failuresCount: this.#failuresCount,
       problems: this.#problems(),
     };
+  }
+
+  get isAtWork(): boolean {
+    return this.#ports.clock.monotonicMs() < (this.#advancedMs ?? -Infinity) + silenceMsMax;
+  }
+
+  /** The time until this node's next attempt, unless another member comes first. */
+  get #waitMs(): number {
+    const { clock } = this.#ports;
+    const nowMs = clock.monotonicMs();
+    const freeMs = this.#freeSinceMs ?? nowMs + Math.max(0, this.#dueMs - clock.nowMs());
+    return Math.max(nowMs, freeMs + this.#rank * turnMs, this.#failure?.retryMs ?? -Infinity) - nowMs;
   }
 
   get #dueMs(): number {
@@ -146,38 +156,42 @@ export class BackupSchedule {
     const { clock, openObjects } = this.#ports;
     const standing = await this.#ports.standing();
     if (!standing) return false;
+    this.#rank = standing.rank;
     const objects = (this.#objects ??= await openObjects(this.#settings.place, 'write'));
     await this.#read(objects, standing.id);
     if (clock.nowMs() < this.#dueMs) {
       if (!this.#isPruning) this.#failure = undefined;
-      this.#dueSinceMs = undefined;
+      this.#freeSinceMs = undefined;
       return true;
     }
-    const nowMs = clock.monotonicMs();
-    this.#dueSinceMs ??= nowMs;
-    const freeFromMs = Math.max(this.#dueSinceMs, this.#freeFromMs);
-    if (nowMs < Math.max(freeFromMs + standing.rank * turnMs, this.#failure?.retryMs ?? -Infinity)) return true;
-    await this.#run(objects, standing.id).finally(() => (this.#progress = undefined));
+    if (await this.#ports.isOtherAtWork()) {
+      this.#freeSinceMs = clock.monotonicMs() + lookIntervalMs;
+      return true;
+    }
+    this.#freeSinceMs ??= clock.monotonicMs();
+    if (this.#waitMs > 0) return true;
+    await this.#run(objects, standing.id).finally(() => (this.#progress = this.#advancedMs = undefined));
     return true;
   }
 
   async #run(objects: ObjectStore, id: string): Promise<void> {
     const { origin, clock, random, log } = this.#ports;
-    const startMs = clock.monotonicMs();
+    const startMs = (this.#advancedMs = clock.monotonicMs());
     log.info('backup-started', { place: objects.place });
     const { list, writtenBytes } = await runBackup({
       origin,
       objects,
       clock,
       random,
-      onNamed: (name) => this.#ownNames.add(name),
       signal: this.#stop.signal,
-      onProgress: (progress) => (this.#progress = progress),
+      onProgress: (progress) => {
+        this.#progress = progress;
+        this.#advancedMs = clock.monotonicMs();
+      },
       warn: (reason) => log.warn('backup-damaged', { reason }),
     });
     this.#failure = undefined;
-    this.#dueSinceMs = undefined;
-    this.#ownNames.clear();
+    this.#freeSinceMs = undefined;
     await this.#read(objects, id);
     log.info('backup-done', { name: list.name, writtenBytes, durationMs: Math.round(clock.monotonicMs() - startMs) });
     for (const reason of list.warnings) log.warn('backup-carried-over', { reason });
@@ -194,36 +208,24 @@ export class BackupSchedule {
   async #read(objects: ObjectStore, id: string): Promise<void> {
     const { clock, origin } = this.#ports;
     const history = await readHistory(objects, this.#history);
-    const isNew = (list: KnownList): boolean => !this.#sightings.has(list);
+    const isNew = (list: KnownList): boolean => !this.#wasInFuture.has(list);
     // A backup that the place has lost is no longer the last one, although the check below throws.
     if (!history.lists.some((list) => list.name === this.#last?.name && list.origin === id)) this.#last = undefined;
     // The check asks all members, so it is not repeated while nothing changes.
     if (history.lists.some(isNew) || history.lists.length !== this.#history?.lists.length) this.#checkedId = undefined;
     this.#history = history;
-    for (const list of history.lists.filter(isNew)) {
-      const writtenMs = clock.monotonicMs() - Math.max(0, clock.nowMs() - list.writtenMs);
-      this.#sightings.set(list, { isFromFuture: list.beganMs > clock.nowMs() + skewMsMax, writtenMs });
-    }
+    for (const list of history.lists.filter(isNew))
+      this.#wasInFuture.set(list, list.beganMs > clock.nowMs() + skewMsMax);
     if (this.#checkedId !== id) this.#formerIds = await new Ownership(objects, origin, id).check(history);
     this.#checkedId = id;
     const isPast = (list: KnownList): boolean =>
-      !this.#sightings.get(list)?.isFromFuture && list.beganMs <= clock.nowMs() + skewMsMax;
+      !this.#wasInFuture.get(list) && list.beganMs <= clock.nowMs() + skewMsMax;
     this.#last = history.lists.find(
       (list) => list.state === 'complete' && [id, ...this.#formerIds].includes(list.origin) && isPast(list),
     );
     this.#held = await readHeld(objects, history);
     // This must not hold up a backup. If the cause lasts, the next run reports it, because it makes the same listing.
     await this.#damage.look(objects, this.#last?.name).catch(reportIfBug);
-  }
-
-  /** Monotonic: since when no other member has shown that it is at work. */
-  get #freeFromMs(): number {
-    const lists = this.#history?.lists ?? [];
-    const newest = lists.findIndex(({ state }) => state === 'complete');
-    const others = lists
-      .slice(0, newest < 0 ? undefined : newest)
-      .filter(({ state, name }) => state === 'unfinished' && !this.#ownNames.has(name));
-    return Math.max(...others.map((list) => (this.#sightings.get(list)?.writtenMs ?? -Infinity) + silenceMsMax));
   }
 
   #problems(): ScheduleStatus['problems'] {

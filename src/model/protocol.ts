@@ -10,6 +10,8 @@ export const since = {
   derivedInstances: 29,
   /** Members tell each other what they have not forwarded yet. */
   forwardDebts: 29,
+  /** Members answer `backup-run`. */
+  backupRuns: 29,
 } as const;
 
 /** The header in which a command tells its version. */

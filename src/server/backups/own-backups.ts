@@ -17,6 +17,7 @@ export class OwnBackups {
     ports: OwnBackupsPorts,
     service: { answer(message: Uint8Array, mayChange: boolean): Promise<Uint8Array> },
     isReady: () => boolean,
+    isOtherAtWork: () => Promise<boolean>,
   ) {
     const { clock, random } = ports;
     const origin = new RunningStore({
@@ -26,7 +27,7 @@ export class OwnBackups {
       send: (message) => service.answer(message, false),
     });
     const standing = async () => (isReady() ? origin.standing() : undefined);
-    this.#scheduleOf = (settings) => new BackupSchedule(settings, { ...ports, origin, standing });
+    this.#scheduleOf = (settings) => new BackupSchedule(settings, { ...ports, origin, standing, isOtherAtWork });
   }
 
   /** Undefined: no backups are made. */
@@ -35,6 +36,10 @@ export class OwnBackups {
     if (settingsText === this.#running?.settingsText) return;
     this.#running?.schedule.stop();
     this.#running = settings && { settingsText, schedule: this.#scheduleOf(settings) };
+  }
+
+  get isAtWork(): boolean {
+    return this.#running?.schedule.isAtWork ?? false;
   }
 
   /** Undefined if the file asks for no backups. */

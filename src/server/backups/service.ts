@@ -2,7 +2,8 @@
 import type { SettingsPage } from '../../api/index.ts';
 import type { BackupSettings, RememberedDelete, ScheduleStatus } from '../../backup/index.ts';
 import { errorMessage, reportIfBug } from '../../base/index.ts';
-import type { FormerNode } from '../../model/index.ts';
+import { boolean, struct } from '../../cluster/members/index.ts';
+import { type FormerNode, since } from '../../model/index.ts';
 import type { FeatureProblems, FileInForce, NodeFeature, NodeView } from '../ground/feature.ts';
 import type { MetricFamily } from '../ground/metric-registry.ts';
 import type { NodeRoute } from '../ground/route.ts';
@@ -12,6 +13,15 @@ import type { BackupServiceOptions } from './options.ts';
 import type { OwnBackups } from './own-backups.ts';
 import { backupRoutes } from './routes.ts';
 import { SingleIdentity } from './single-identity.ts';
+
+/** Whether a member is making a scheduled backup. */
+export const backupRunQuestion = {
+  kind: 'read',
+  topic: 'backup-run',
+  isSlow: false,
+  request: struct({}),
+  reply: struct({ isAtWork: boolean }),
+} as const;
 
 export class BackupService implements NodeFeature<BackupSettings | undefined> {
   /** On a member: the single node that has made backups from this directory. */
@@ -26,6 +36,7 @@ export class BackupService implements NodeFeature<BackupSettings | undefined> {
   constructor(options: BackupServiceOptions) {
     this.#options = options;
     this.#identity = new SingleIdentity(options.disk, options.random);
+    options.members.answer(backupRunQuestion, async () => ({ isAtWork: this.#own?.isAtWork ?? false }));
     try {
       if (options.member) this.grownFrom = this.#identity.former();
       else this.#identity.settle();
@@ -47,9 +58,20 @@ export class BackupService implements NodeFeature<BackupSettings | undefined> {
 
   async apply(settings: BackupSettings | undefined): Promise<void> {
     if (settings)
-      this.#own ??= new (await import('./own-backups.ts')).OwnBackups(this.#options, this, this.#options.isReady);
+      this.#own ??= new (await import('./own-backups.ts')).OwnBackups(this.#options, this, this.#options.isReady, () =>
+        this.#isOtherAtWork(),
+      );
     this.#settings = settings;
     if (!this.#isStopped) this.#own?.apply(settings);
+  }
+
+  async #isOtherAtWork(): Promise<boolean> {
+    const { replies } = await this.#options.members.gather(
+      backupRunQuestion,
+      {},
+      ({ format }) => format >= since.backupRuns,
+    );
+    return replies.some(([, { isAtWork }]) => isAtWork);
   }
 
   /** The schedule waits by itself until the node is ready. */
