@@ -136,6 +136,26 @@ test('a wrong import does not vouch for the next, and its delete spares what has
   assert.doesNotMatch(await importText(source, old, 'file').then(assert.fail, errorMessage), /timbala delete/);
 });
 
+test("the delete of an earlier import of Prometheus 2 takes only its server's whole bounds", async (t) => {
+  const source = await Source.start(t);
+  const bucketOf = (le: string, samples: readonly TestSample[]): TestSeries => [
+    { __name__: 'wait_bucket', ...target, le },
+    samples,
+  ];
+  for (const server of ['a', 'b'])
+    await importText(
+      source,
+      ['0.5', '1'].map((le) => bucketOf(le, scrapes(0, 2))),
+      'file',
+      `--label=__replica__=${server}`,
+    );
+  await source.write(bucketOf('1.0', scrapes(1, 50, 7000)));
+  const later = [bucketOf('1', scrapes(0, 40))];
+  await followDelete(source, await importText(source, later, 'file', '--label=__replica__=a').catch(errorMessage));
+  assert.equal(await source.valueOf('count(wait_bucket{__replica__="a"})'), 1);
+  assert.equal(await source.valueOf('count(wait_bucket{__replica__="b"})'), 2);
+});
+
 test("history that overlaps OTLP's own labels is refused with the time at which to end", async (t) => {
   const source = await Source.start(t);
   for (const own of [{ instance: 'resource-0123456789abcdef' }, { __temporality__: 'delta' }]) {

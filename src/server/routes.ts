@@ -21,6 +21,7 @@ export function nodeRoutes(services: NodeServices, front: HttpFront, reload: () 
   const { logIn } = front;
   const importFlags = async () => ({
     'replica-labels': config.replicaLabels.join(),
+    time: String(clock.nowMs()),
     'storage.tsdb.retention.time': (await reporter.retention()).time,
   });
   const routes = [

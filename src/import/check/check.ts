@@ -312,13 +312,17 @@ class Check {
     if (shown.length === 0) return [];
     const { node, clock } = this.#terms;
     const range = await set.range();
+    // The source can't restore the copy of another server.
+    const isOwnCopy = (copy: Labels, labels: Labels): boolean =>
+      this.#hidden.removeFrom(copy).equals(labels) &&
+      set.examples.some((example) => this.#hidden.compareServers(copy, example.labels) === 0);
     const copies: Labels[] = [];
     for (const labels of new Map(shown.map((each) => [each.key(), each])).values()) {
       const query = `count_over_time({${equalTo(labels)}}[${Math.max(1, Math.ceil(clock.nowMs() + hourMs - range.endMs))}ms])`;
       const newer = await queryNode(node, query, Math.max(range.endMs + 1, Math.ceil(clock.nowMs() + hourMs)), clock);
       if (newer.some((row) => row.labels.equals(labels.without(metricNameLabel)))) return [];
-      const recent = { startMs: Math.max(range.startMs, range.endMs - 24 * hourMs), endMs: range.endMs };
-      copies.push(...(await this.#copiesOf(labels, recent)).map((copy) => copy.labels));
+      const selector = `{${[...equalTo(labels.without(...this.#hidden.names)), ...asStored]}}`;
+      copies.push(...(await listSeries(node, [selector], clock)).filter((copy) => isOwnCopy(copy, labels)));
     }
     if (copies.length === 0) return [];
     const isOfBounds = differing.has('le') || differing.has('quantile');

@@ -44,15 +44,15 @@ export class DeleteWatch {
   #keptBytes = 0;
   #lookedMs: number;
 
-  /** `store`: only for an admin. It knows all deletes. */
+  /** `admin`: the store, which knows all deletes, and those that it has just listed. */
   static async open(
-    store: RunningStore | undefined,
+    admin: { readonly store: RunningStore; readonly deletes: readonly RememberedDelete[] } | undefined,
     node: AskedNode,
     tenant: string,
     clock: Clock,
   ): Promise<DeleteWatch> {
-    const list = async () => (store ? (await store.facts()).deletes : deletesOfPage(node));
-    return new DeleteWatch(list, await list(), tenant, clock);
+    const list = async () => (admin ? (await admin.store.facts()).deletes : deletesOfPage(node));
+    return new DeleteWatch(list, admin?.deletes ?? (await list()), tenant, clock);
   }
 
   private constructor(

@@ -1,5 +1,5 @@
 // What an import learns about its node before it stores anything: its replica labels, its retention, and whether it takes pieces.
-import type { RunningStore } from '../../backup/index.ts';
+import type { RememberedDelete, RunningStore } from '../../backup/index.ts';
 import { errorText, hasCode, reportIfBug } from '../../base/index.ts';
 import {
   askApi,
@@ -35,11 +35,14 @@ export interface ImportTarget {
   readonly replicaLabels: readonly string[];
   /** The period of `--retention`. Infinite if the node does not tell it. */
   readonly retentionMs: number;
+  /** The node's time when the import began. The clock of this machine may be wrong. */
+  readonly nowMs: number;
 }
 
 /** What only an admin may know and do. */
 export interface AdminAccess {
   readonly limits: Limits | undefined;
+  readonly deletes: readonly RememberedDelete[];
   /** The node's time, and that before which it hides samples. */
   readonly nowMs: number;
   readonly retainedFromMs: number;
@@ -57,8 +60,24 @@ export async function openTarget(
   const [tenant = defaultTenant] = await tenantsAt(node);
   const store = connectRunning(order.httpAddress, clock, random);
   const admin = hasBlocks ? await openAdmin(store, nodeAt(order.httpAddress)) : 'a text has no blocks';
-  const deletes = await DeleteWatch.open(typeof admin === 'string' ? undefined : store, node, tenant, clock);
-  return { node, tenant, store, admin, deletes, clock, closed, retentionMs, replicaLabels: replicaLabelsIn(flags) };
+  const deletes = await DeleteWatch.open(
+    typeof admin === 'string' ? undefined : { store, deletes: admin.deletes },
+    node,
+    tenant,
+    clock,
+  );
+  return {
+    node,
+    tenant,
+    store,
+    admin,
+    deletes,
+    clock,
+    closed,
+    retentionMs,
+    nowMs: Number(flags['time'] ?? clock.nowMs()),
+    replicaLabels: replicaLabelsIn(flags),
+  };
 }
 
 /**
@@ -66,17 +85,17 @@ export async function openTarget(
  * may be one that this import has brought. So its own horizon can move back, and return later.
  */
 export const horizonOf = (
-  { retentionMs, clock }: ImportTarget,
+  { retentionMs, nowMs }: ImportTarget,
   admin?: Pick<AdminAccess, 'nowMs' | 'retainedFromMs'>,
-): number => Math.max((admin?.nowMs ?? clock.nowMs()) - retentionMs, admin?.retainedFromMs ?? -Infinity);
+): number => Math.max((admin?.nowMs ?? nowMs) - retentionMs, admin?.retainedFromMs ?? -Infinity);
 
 /** `plain`: the node without a tenant. Resolves with the reason if this user can send no pieces. */
 async function openAdmin(store: RunningStore, plain: AskedNode): Promise<AdminAccess | string> {
   try {
     // Storing no deletes changes nothing, and needs what storing pieces needs.
     await store.storeDeletes([]);
-    const { nowMs, retainedFromMs } = await store.facts();
-    return { nowMs, retainedFromMs, limits: await limitsOf(plain) };
+    const { nowMs, retainedFromMs, deletes } = await store.facts();
+    return { nowMs, retainedFromMs, deletes, limits: await limitsOf(plain) };
   } catch (error) {
     reportIfBug(error);
     return hasCode(error, 'CLUSTER_NOT_REACHED') ? 'data files need the role admin' : errorText(error);

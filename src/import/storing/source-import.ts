@@ -2,6 +2,7 @@
 //
 // An import is whole only if, at its end, the receipt has every block that was planned, and all of it lies within the retention, has room
 // to stay, and was not overruled by another import. It goes on after damage, and names all that is missing.
+import type { OriginFacts } from '../../backup/index.ts';
 import { count, errorMessage, hasCode, hourMs, secondMs, sumOf, TimbalaError, timeText } from '../../base/index.ts';
 import { defaultTenant } from '../../model/index.ts';
 import type { Clock, ProgressState, Random } from '../../ports/index.ts';
@@ -141,7 +142,7 @@ class SourceImport {
         target,
         kinds: this.#kinds,
         store: this.#obstacle ?? (target as ImportTarget).store,
-        terms: { tenant, limits: admin?.limits, nowMs: admin?.nowMs ?? clock.nowMs(), horizonMs: this.#horizonMs },
+        terms: { tenant, limits: admin?.limits, nowMs: target?.nowMs ?? clock.nowMs(), horizonMs: this.#horizonMs },
       },
       machine,
       random,
@@ -317,27 +318,28 @@ class SourceImport {
   /** Throws RESTORE_NO_ROOM. */
   async #lookAgain(): Promise<void> {
     const target = this.#target;
-    const store = this.#admin && target?.store;
-    if (target && store && Number.isFinite(this.#oldestMs)) {
-      const isSettled = await unlessHindered(async () => {
-        await store.settledFacts();
-        await store.settle(this.#oldestMs);
-      });
-      if (!isSettled)
-        this.#ports.listener.onNote(
-          'Warning: a member is away, so it is unknown whether the samples fit into a size in --retention.',
-        );
-      // Samples that have only grown older during the import have had their time.
-      const horizonMs = horizonOf(target, await store.facts());
-      if (horizonMs - (this.#ports.clock.monotonicMs() - this.#beganMs) > this.#oldestMs + hourMs) {
-        const remedy = 'Make it longer and import again, or leave them out with --start';
-        this.#losses.push(
-          `SAMPLES_SKIPPED: the node's --retention now hides the samples before ${timeText(horizonMs)}. ${remedy}`,
-        );
-      }
-    }
     for (const planned of await this.#storing.findOverruled()) this.#receipt.revoke(planned);
-    await target?.deletes.look();
+    if (!target || !this.#admin || !Number.isFinite(this.#oldestMs)) return target?.deletes.look();
+    const { store, deletes, clock } = target;
+    let facts: OriginFacts | undefined;
+    const isSettled = await unlessHindered(async () => {
+      facts = await store.settledFacts();
+      await store.settle(this.#oldestMs);
+    });
+    if (!isSettled)
+      this.#ports.listener.onNote(
+        'Warning: a member is away, so it is unknown whether the samples fit into a size in --retention.',
+      );
+    facts ??= await store.facts();
+    deletes.note(facts.deletes);
+    // Samples that have only grown older during the import have had their time.
+    const horizonMs = horizonOf(target, facts);
+    if (horizonMs - (clock.monotonicMs() - this.#beganMs) > this.#oldestMs + hourMs) {
+      const remedy = 'Make it longer and import again, or leave them out with --start';
+      this.#losses.push(
+        `SAMPLES_SKIPPED: the node's --retention now hides the samples before ${timeText(horizonMs)}. ${remedy}`,
+      );
+    }
   }
 
   async #sendHead(files: HeadFiles, head: PlannedHead): Promise<void> {
