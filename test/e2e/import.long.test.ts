@@ -209,7 +209,7 @@ async function importFrom(t: TestContext, encoding: string): Promise<void> {
   const bytes = readFileSync(chunks);
   bytes[100] = (bytes[100] ?? 0) ^ 1;
   writeFileSync(chunks, bytes);
-  const damaged = await timbala('import', blocks, address);
+  const damaged = await timbala('import', blocks, address, '--label=region=');
   assert.equal(damaged.status, 1);
   assert.match(damaged.output, /chunks\/000001, offset \d+: the checksum of a chunk is wrong/);
   assert.match(damaged.output, /1 chunk or series could not be read; all others were imported/);

@@ -325,9 +325,11 @@ class Check {
       copies.push(...(await listSeries(node, [selector], clock)).filter((copy) => isOwnCopy(copy, labels)));
     }
     if (copies.length === 0) return [];
+    // Series without a job have nothing else in common with their source.
+    const ofSource = copies.every((copy) => copy.has('job')) ? ['job'] : ['job', metricNameLabel];
     const isOfBounds = differing.has('le') || differing.has('quantile');
     const names = [
-      'job',
+      ...ofSource,
       ...advice.namesIn(set.origin),
       ...this.#hidden.names,
       ...(isOfBounds ? [] : differing.keys()),
