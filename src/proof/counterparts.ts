@@ -29,6 +29,8 @@ interface Named {
   readonly stored: Labels;
   /** Without the labels of servers, and with one spelling of bounds. */
   readonly identity: Labels;
+  /** What queries show of the name of the Operator's pod. It is empty for the first shard. */
+  readonly shownStem: string;
 }
 
 const boundNames = ['le', 'quantile'];
@@ -131,7 +133,7 @@ export class SeriesPairing {
       const bound = identity.has(name) ? parseGoFloat(identity.get(name)) : undefined;
       if (bound !== undefined) identity = identity.with(name, `${bound}`);
     }
-    return { stored, identity };
+    return { stored, identity, shownStem: this.#naming.replicaLabels.removeFrom(labels).get(podLabel) };
   }
 
   /** A metric has few sets of label names. For each pair of such sets, the series are joined by the labels in both. */
@@ -159,8 +161,11 @@ export class SeriesPairing {
       }
     }
     const copiesOf = new Map<Named, Named[]>();
-    for (const [copy, { relatives }] of closest)
-      for (const each of relatives) copiesOf.getOrInsert(each, []).push(copy);
+    for (const [copy, { relatives }] of closest) {
+      // A series without a pod's name is the first shard's, unless there are only others.
+      const ofShard = relatives.filter(({ shownStem }) => shownStem === copy.shownStem);
+      for (const each of ofShard.length > 0 ? ofShard : relatives) copiesOf.getOrInsert(each, []).push(copy);
+    }
     return copiesOf;
   }
 }

@@ -174,7 +174,7 @@ class MetricProof {
 
   /** `raw`: the foreign side's counts of raw samples. */
   async #compareDownsampled(slice: MetricSlice, raw: ResultTable): Promise<Difference | undefined> {
-    const { foreign, timbala } = this.#sides;
+    const { foreign, timbala, pairing } = this.#sides;
     const windows = await foreign.hourly('count_over_time', slice.foreign, slice, coarsely);
     const bareHoursOf = (servers: readonly Labels[]): number[] =>
       [...new Set(servers.flatMap((server) => timesOf(windows, server)))].filter((startMs) =>
@@ -184,12 +184,15 @@ class MetricProof {
     const theirs = labelsIn(new Map([...raw, ...windows]));
     const { matchers, ourCounts, all, doubled } = await this.#copiesOf(slice, theirs);
     if (doubled) return doubled;
+    // Thanos refuses the minimum of a downsampled histogram. Its sum tells it from a float.
+    const sums = await foreign.hourly('sum_over_time', slice.foreign, slice, coarsely);
+    const floats = [...sums.values()].filter(({ points }) => points.values().some((sum) => typeof sum === 'number'));
+    const narrowing = floats.length < windows.size ? pairing.matchersFor(floats.map(({ labels }) => labels)) : [];
     const extremes: (readonly [theirs: ResultTable, ours: ResultTable])[] = [];
-    for (const name of ['min_over_time', 'max_over_time'])
-      extremes.push([
-        await foreign.hourly(name, slice.foreign, slice, coarsely),
-        await timbala.hourly(name, matchers, slice),
-      ]);
+    for (const name of floats.length > 0 ? ['min_over_time', 'max_over_time'] : []) {
+      const ofForeign = await foreign.hourly(name, [...slice.foreign, ...narrowing], slice, coarsely);
+      extremes.push([ofForeign, await timbala.hourly(name, matchers, slice)]);
+    }
     for (const series of all) {
       for (const timeMs of bareHoursOf(series.servers)) {
         this.downsampledHoursMs.add(timeMs);

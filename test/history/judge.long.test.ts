@@ -22,6 +22,7 @@ import {
   OldStack,
   push,
   receivedSpan,
+  shardsSpan,
   victoriaSpan,
   withoutOldStack,
 } from './old-stack.ts';
@@ -38,7 +39,6 @@ import {
 
 /** Each change between two servers, or between derived and raw samples, may cost one sample. */
 const seamsCount = 8;
-const shardsSpan = { startMs: daysAgoMs(11), endMs: daysAgoMs(2) };
 const watched: readonly (readonly [Target, Span])[] = [
   ...ofPair.map((target) => [target, wholePast] as const),
   ...ofShards.map((target) => [target, shardsSpan] as const),

@@ -60,6 +60,7 @@ const eras = {
   fiveMinutes: { startMs: daysAgoMs(11), endMs: daysAgoMs(3) },
   raw: { startMs: daysAgoMs(3), endMs: anchorMs },
 } as const;
+export const shardsSpan: Span = eras.fiveMinutes;
 export const receivedSpan: Span = { startMs: daysAgoMs(6), endMs: daysAgoMs(3) };
 export const victoriaSpan: Span = { startMs: daysAgoMs(1), endMs: anchorMs };
 /** The first server of the pair has missed these times. */
@@ -322,8 +323,7 @@ export class OldStack {
     const pod = `prometheus-main-${shard === 0 ? '' : `shard-${shard}-`}0`;
     const directory = join(this.directory, pod);
     const recorded = { labels: { __name__: 'job:capacity:sum', job: 'shop' }, at: () => 10 ** shard };
-    for (const span of [eras.fiveMinutes, { ...eras.raw, endMs: daysAgoMs(2) }])
-      await this.#writeBlocks(pod, [target], span, directory, [recorded]);
+    await this.#writeBlocks(pod, [target], shardsSpan, directory, [recorded]);
     await this.#upload(directory, this.buckets.others, {
       cluster: 'ops',
       prometheus: 'monitoring/main',
