@@ -96,7 +96,7 @@ test('a refusal is shown with its text, and an unreachable node with its address
 
 test('a node that does not answer and another kind of server give different errors', async () => {
   const server = createServer((request, response) => {
-    if (request.url?.endsWith('/status/cluster')) response.end('<html>welcome</html>');
+    if (!request.url?.includes('/admin/')) response.end('<html>welcome</html>');
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const httpAddress = `127.0.0.1:${(server.address() as AddressInfo).port}`;

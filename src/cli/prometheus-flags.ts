@@ -33,6 +33,10 @@ export const prometheusFlags: readonly (readonly [names: readonly string[], advi
     'not supported: Timbala serves no console templates or user assets',
   ],
   [['web.page-title'], 'not supported: the title of the web interface is fixed'],
+  [
+    ['web.metadata.default-time-range'],
+    'not configurable: without start and end, a list of labels or series covers all time',
+  ],
   [['web.search.max-limit'], 'not configurable: a search returns at most 10,000 results'],
   [['auto-gomaxprocs'], "not needed: a node detects its container's CPU limit, which --processors overrides"],
   [

@@ -163,7 +163,7 @@ test('what is past retention rests, and is dropped one window later, by a clock 
   d.write(windows.map((timestampMs, window) => ({ series: 0, timestampMs, value: window })));
   await owners.settled(d.state.change((clusterState) => clusterState.withRetention(3 * windowMs, 'd')));
   const held = (): number => d.store.disk.samples.size;
-  for (const name of ['a', 'b', 'c']) d.state.clocks.note(name, d.state.clock.nowMs() - hourMs);
+  for (const name of ['a', 'b', 'c']) d.state.clocks.note(name, d.state.clock.nowMs() - hourMs, 0);
   dropper.start();
   await pass(owners, 10 * secondMs);
   assert.equal(held(), 8, 'an hour off its peers it drops nothing');
