@@ -90,7 +90,7 @@ test('a value is corrected, also to a smaller one, and a series that has ended s
     timestamps: [hourOf(12) + i * minuteMs],
   }));
   writeFileSync(join(shell.directory, 'ended.jsonl'), ended.map((line) => `${JSON.stringify(line)}\n`).join(''));
-  await run('timbala import ended.jsonl');
+  await run('timbala import ended.jsonl --label=room=');
   await run(command('timbala export room_celsius'));
   const file = join(shell.directory, 'room.jsonl');
   writeFileSync(file, readFileSync(file, 'utf8').replace('850', '22'));
