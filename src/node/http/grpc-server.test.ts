@@ -90,11 +90,13 @@ test('a cancelled call has no body, and one that announces too much is refused b
   assert.deepEqual(seen.outcomes, ['HTTP_DISCONNECTED', 'HTTP_BODY_TOO_LARGE']);
 });
 
-test('at the limit of calls, the oldest upload gives way. If all have arrived, the next call is told to retry', async (t) => {
+test('at the limit of calls, a slow upload gives way. If all have arrived, the next call is refused', async (t) => {
   const gate = Promise.withResolvers<void>();
   const { url, seen } = await serve(t, gate.promise);
   const slow = grpcAnswerOf(beginGrpcCall(grpcSession(t, url)));
   await until(() => seen.begunCount === 1);
+  const nowMs = performance.now();
+  t.mock.method(performance, 'now', () => nowMs + minuteMs);
   const { callsCount, callsOfConnectionCount } = grpcLimits;
   const sessions = Array.from({ length: callsCount / callsOfConnectionCount }, () => grpcSession(t, url));
   const calls = sessions.flatMap((session) =>
@@ -102,7 +104,7 @@ test('at the limit of calls, the oldest upload gives way. If all have arrived, t
   );
   assert.equal((await slow).resetCode, constants.NGHTTP2_REFUSED_STREAM);
   await until(() => seen.outcomes.length === callsCount + 1);
-  assert.equal((await grpcCall(grpcSession(t, url), message)).status, '14');
+  assert.equal((await grpcCall(grpcSession(t, url), message)).resetCode, constants.NGHTTP2_REFUSED_STREAM);
   gate.resolve();
   assert.ok((await Promise.all(calls)).every(({ status }) => status === '0'));
 });

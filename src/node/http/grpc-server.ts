@@ -2,7 +2,7 @@
 // access, size and memory as any other. A library would bring a dispatcher and a body reader of its own, and a second way around them.
 //
 // One connection can begin many calls, and cancel them without waiting. So calls count for all connections together, until their
-// handlers have ended. At each limit the longest idle one gives way, because otherwise a few silent clients could lock all others out.
+// handlers have ended. At each limit the slowest one gives way, because otherwise a few silent clients could lock all others out.
 import {
   constants,
   type IncomingHttpHeaders,
@@ -20,17 +20,20 @@ import { RequestBody } from './request-body.ts';
 /** docs/api.md states these. */
 export const grpcLimits = {
   connectionsCount: 2000,
-  callsCount: 1000,
+  callsCount: 500,
   callsOfConnectionCount: 100,
-  /** Twice what gRPC's own servers take. */
-  headersBytes: 32 * kib,
+  /** As much as gRPC's own servers take. */
+  headersBytes: 16 * kib,
 } as const;
 
 /** What a client may send of a call before the handler reads it. With the default of 64 KiB, a large batch from afar would time out. */
 const callWindowBytes = 256 * kib;
 const connectionWindowBytes = mib;
 /** A client gets this long to read the last frames, because a reset of its call or connection may discard them. */
-const lingerMs = secondMs;
+const lingerMs = 2 * secondMs;
+
+/** An upload that has taken so long may have to give way. */
+const slowMs = secondMs;
 
 const sessionOptions = {
   settings: {
@@ -94,8 +97,8 @@ export class GrpcServer {
   readonly #log: Log;
   /** The one whose last call is the oldest is first. */
   readonly #sessions = new Set<ServerHttp2Session>();
-  /** Those whose handlers are running, the oldest first. */
-  readonly #calls = new Set<ServerHttp2Stream>();
+  /** Those whose handlers are running, the oldest first, with the monotonic time at which each began. */
+  readonly #calls = new Map<ServerHttp2Stream, number>();
   #isClosing = false;
 
   constructor(route: GrpcRoute, log: Log) {
@@ -144,9 +147,11 @@ export class GrpcServer {
   }
 
   async #serve(stream: ServerHttp2Stream, request: GrpcRequest): Promise<void> {
-    const late = setTimeout(() => stream.destroy(), timeLimits.requestMs).unref();
     // A stream that fails also closes, which its reader notices.
-    stream.on('error', () => {}).once('close', () => clearTimeout(late));
+    stream.on('error', () => {});
+    if (!this.#makeRoom()) return refuse(stream);
+    const late = setTimeout(() => stream.destroy(), timeLimits.requestMs).unref();
+    stream.once('close', () => clearTimeout(late));
     const { session } = stream;
     try {
       const { headers, ...answer } = this.#refusal(request) ?? (await this.#call(stream, request));
@@ -169,17 +174,24 @@ export class GrpcServer {
       };
     if (request.path !== this.#route.path)
       return failure(grpcCodes.unimplemented, 'this server stores only metrics; send traces and logs elsewhere');
-    if (this.#calls.size < grpcLimits.callsCount) return undefined;
-    const slowest = this.#calls.values().find((call) => !call.readableEnded && !call.closed);
-    if (!slowest) return failure(grpcCodes.unavailable, `${grpcLimits.callsCount} calls are running; try again`);
-    // Its handler has not got the message, so the client may safely repeat the call.
-    slowest.close(constants.NGHTTP2_REFUSED_STREAM);
-    this.#calls.delete(slowest);
     return undefined;
   }
 
+  /** Whether another call may begin. At the limit, it takes the place of the oldest slow upload. */
+  #makeRoom(): boolean {
+    if (this.#calls.size < grpcLimits.callsCount) return true;
+    const slowSinceMs = performance.now() - slowMs;
+    for (const [call, beganMs] of this.#calls) {
+      if (beganMs > slowSinceMs) break;
+      if (call.readableEnded || call.closed) continue;
+      refuse(call);
+      return this.#calls.delete(call);
+    }
+    return false;
+  }
+
   async #call(stream: ServerHttp2Stream, request: GrpcRequest): Promise<HttpAnswer> {
-    this.#calls.add(stream);
+    this.#calls.set(stream, performance.now());
     try {
       return await this.#route.handler(request);
     } finally {
@@ -188,14 +200,16 @@ export class GrpcServer {
   }
 }
 
+/** No handler has got its message, so gRPC's clients repeat the call. */
+const refuse = (stream: ServerHttp2Stream): void => stream.close(constants.NGHTTP2_REFUSED_STREAM);
+
 function respond(stream: ServerHttp2Stream, { status, headers, body, trailers }: HttpAnswer): void {
   if (stream.closed || stream.destroyed || stream.headersSent) return;
   const hasBody = typeof body === 'string' || body instanceof Uint8Array;
   stream.respond({ ...headers, ':status': status }, { endStream: !hasBody, waitForTrailers: trailers !== undefined });
   if (trailers) stream.once('wantTrailers', () => stream.sendTrailers(trailers));
   if (hasBody && !stream.writableEnded) stream.end(body);
-  if (stream.readableEnded) return;
-  // The rest of the request is discarded for a moment, and then refused. A reset at once would overtake the response.
-  const linger = setTimeout(() => stream.close(), lingerMs);
+  // A client that goes on sending, or does not read, must not keep the stream. A reset at once would overtake the response.
+  const linger = setTimeout(() => stream.destroy(), lingerMs).unref();
   stream.resume().once('close', () => clearTimeout(linger));
 }

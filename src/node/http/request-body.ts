@@ -46,16 +46,19 @@ export class RequestBody {
       // A short chunk would keep all that was read from the socket with it, such as other streams of HTTP/2.
       else chunks.push(2 * chunk.length < chunk.buffer.byteLength ? new Uint8Array(chunk) : chunk);
     };
-    // Allocated after the body has arrived, so that a content-length alone uses no memory.
-    const target = allocate(await this.#receive(bytesMax, keep, reservation));
-    let atBytes = 0;
-    for (const chunk of chunks) {
-      target.set(chunk, atBytes);
-      atBytes += chunk.length;
-      // Some chunks share their buffer with others.
-      if (chunk.length === chunk.buffer.byteLength) discard(chunk);
+    try {
+      // Allocated after the body has arrived, so that a content-length alone uses no memory.
+      const target = allocate(await this.#receive(bytesMax, keep, reservation));
+      let atBytes = 0;
+      for (const chunk of chunks) {
+        target.set(chunk, atBytes);
+        atBytes += chunk.length;
+      }
+      return target;
+    } finally {
+      // Also those of an aborted upload, whose room another body gets at once. Some chunks share their buffer with others.
+      for (const chunk of chunks) if (chunk.length === chunk.buffer.byteLength) discard(chunk);
     }
-    return target;
   }
 
   /** Resolves when the rest has arrived, or when it is too long or too slow to wait for. */
