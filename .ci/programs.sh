@@ -29,14 +29,14 @@ install_from_conda() {
   command -v "$1" >/dev/null
 }
 
-# Takes a program, and its package in PyPI.
+# Takes a program, and its packages in PyPI.
 install_from_pypi() {
   local directory=$cache/$1
   export PATH=$PATH:$directory/bin
   command -v "$1" >/dev/null 2>&1 && return
   python3 -c 'import ensurepip' 2>/dev/null || install_from_debian python3-venv python3-venv
   python3 -m venv --clear "$directory"
-  "$directory/bin/pip" install --quiet "$2"
+  "$directory/bin/pip" install --quiet "${@:2}"
 }
 
 # Takes a name for the cache, a version, a Go module, the folder of its programs, and the programs. They are built in a module of our own,
@@ -51,6 +51,21 @@ compile_peer() {
     go -C "$directory/module" mod edit -module peer -require "$3@$2"
     go -C "$directory/module" build -mod=mod -o "$directory/$program" "$3/$4/$program"
   done
+}
+
+# Takes the versions of the collector of OpenTelemetry and of its stable modules, and builds it with the components of test/otlp/collector/main.go.
+compile_collector() {
+  local directory=$cache/collector-$1 component
+  export PATH=$directory:$PATH
+  [ -x "$directory/otelcol" ] && return
+  mkdir -p "$directory/module"
+  cp test/otlp/collector/main.go "$directory/module"
+  echo 'module otelcol' > "$directory/module/go.mod"
+  for component in otelcol receiver/otlpreceiver processor/batchprocessor exporter/otlpexporter exporter/otlphttpexporter; do
+    go -C "$directory/module" get "go.opentelemetry.io/collector/$component@$1"
+  done
+  go -C "$directory/module" get "go.opentelemetry.io/collector/confmap/provider/envprovider@$2"
+  go -C "$directory/module" build -mod=mod -o "$directory/otelcol"
 }
 
 # The gate compiles no peer, so its Prometheus is the distribution's.
@@ -100,24 +115,22 @@ install_for_full() {
   GOFLAGS=-tags=remove_all_sd,enable_dns_sd \
     compile_peer prometheus "$prometheus_version" github.com/prometheus/prometheus cmd prometheus promtool
   compile_peer victoriametrics v1.159.0 github.com/VictoriaMetrics/VictoriaMetrics app vmagent victoria-metrics
+
+  # OTLP comes from the real collector and from Python's SDK. The program of this package shows that the SDK is installed.
+  compile_collector v0.165.0 v1.74.0
+  install_from_pypi opentelemetry-instrument opentelemetry-instrumentation==0.67b2 opentelemetry-exporter-otlp==1.46.2
+  TIMBALA_TEST_OTEL_PYTHON=$(dirname "$(command -v opentelemetry-instrument)")/python
+  export TIMBALA_TEST_OTEL_PYTHON
 }
 
-# These two take minutes to build, so only `all` tries their pages of the manual.
-install_further_senders() {
-  local telegraf_version=v1.37.2 collector_version=v0.165.0 collector=go.opentelemetry.io/collector
-  local directory=$cache/senders-$telegraf_version-$collector_version
+# It takes minutes to build, so only `all` tries its page of the manual.
+install_telegraf() {
+  local version=v1.37.2
+  local directory=$cache/senders-$version
   export PATH=$directory:$PATH
   [ -x "$directory/telegraf" ] ||
     GOBIN=$directory go install -tags custom,inputs.mem,outputs.http,serializers.prometheusremotewrite \
-      "github.com/influxdata/telegraf/cmd/telegraf@$telegraf_version"
-  [ -x "$directory/otelcol" ] && return
-  cat > "$directory/otelcol.yml" <<END
-dist: { name: otelcol, output_path: "$directory" }
-receivers: [gomod: $collector/receiver/otlpreceiver $collector_version]
-processors: [gomod: $collector/processor/batchprocessor $collector_version]
-exporters: [gomod: $collector/exporter/otlphttpexporter $collector_version]
-END
-  go run "$collector/cmd/builder@$collector_version" --config "$directory/otelcol.yml"
+      "github.com/influxdata/telegraf/cmd/telegraf@$version"
 }
 
 # The trial of distance delays packets with these.

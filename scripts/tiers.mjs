@@ -67,6 +67,7 @@ const foldersByPart = {
     'history',
     'long-range',
     'operator',
+    'otlp',
     'promql',
     'rules',
     'scrape',

@@ -34,6 +34,7 @@ jobs:
           path: |
             ${{ runner.temp }}/cache/timbala-ci/prometheus-*
             ${{ runner.temp }}/cache/timbala-ci/victoriametrics-*
+            ${{ runner.temp }}/cache/timbala-ci/collector-*
             ${{ runner.temp }}/cache/timbala-ci/senders-*
             ${{ runner.temp }}/cache/timbala-ci/kernels
             ${{ runner.temp }}/cache/go-build

@@ -37,6 +37,7 @@ before(async () => {
     series(['daily', 'city', 'Zürich'], timesUntil(nowMs - hourMs, 20, dayMs), (index) => index),
     series(['lone'], [nowMs - 3 * dayMs]),
     series(['dense'], [...timesUntil(nowMs - 2 * dayMs, 200_000, 100), nowMs]),
+    series(['statsd_hits', '__temporality__', 'delta'], lastHour, () => 180),
     series(['tokens_bucket'], lastHour, () => 42),
     ...['0.5', '+Inf'].map((le) => series(['reply_bytes_bucket', 'le', le], lastHour, (index) => 120 * index)),
     ...Array.from({ length: 25 }, (_, index) => series(['load', 'host', `h${index}`], lastHour, () => index)),
@@ -226,6 +227,15 @@ test('on a phone, a heatmap tells the value of a tapped cell, and a drag zooms i
     await page.waitForURL(/end_input/);
     assert.match(parameterOf(page, 'g0.range_input') ?? '', /^(?:29|30)m/);
   }
+  await site.close();
+});
+
+test('Metrics draws the rate of deltas, whatever their name and type', async (t) => {
+  const site = await open(t, '/metrics-explorer?metric=statsd_hits');
+  if (!site) return;
+  await site.page.getByText('Its samples are deltas').waitFor();
+  await legendRow(site.page, /^3 /).waitFor();
+  await site.takeScreenshots('metric-deltas');
   await site.close();
 });
 

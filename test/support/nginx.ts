@@ -18,7 +18,7 @@ const documented = (start: string): string =>
     pages.flatMap(({ text }) => blocksOf(text, 'nginx')).find((block) => block.startsWith(start)),
     'a block for nginx',
   );
-export const [documentedLocation, documentedUpstream] = [documented('location'), documented('upstream')];
+export const [documentedLocation, documentedUpstream] = [documented('location'), documented('upstream timbala {')];
 
 /** `lines`: those of its server, in which the port 9080 stands for `upstreamPort`. */
 export const startNginx = (directory: string, lines: string, upstreamPort: number): Promise<ServerProcess> =>
