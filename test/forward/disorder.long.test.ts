@@ -180,7 +180,7 @@ test('a cluster warns of a strict receiver, and lists the backlog of a removed m
   await push(removed.url, dayMs);
   await until(async () => (await statusText(removed.url)).includes('Forwarding to strict fails'), 'it has a backlog');
   await removed.kill();
-  const remove = ['cluster', 'remove', removed.gossipAddress, '--force', `--http-addr=${first.url}`];
+  const remove = ['cluster', 'remove', removed.gossipAddress, `--http-addr=${first.url}`];
   await until(() => timbala(remove).then(Boolean, () => false), 'the member is removed');
   await until(
     async () => (await statusText(first.url)).includes(`member ${removed.gossipAddress} is gone`),
