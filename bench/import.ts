@@ -51,10 +51,12 @@ const quietTimeoutMs = 10 * minuteMs;
 /** In a window of 32 days that has ended long ago. */
 const startMs = (Math.floor(Date.now() / (32 * dayMs)) - 3) * 32 * dayMs;
 
+const importRoutes = ['pieces', 'remote write'] as const;
+
 interface Way {
   readonly name: string;
   readonly checkout: string;
-  readonly route: 'pieces' | 'remote write' | 'restore';
+  readonly route: (typeof importRoutes)[number] | 'restore';
 }
 
 /** How often the log says that samples were flushed, and merged. */
@@ -96,12 +98,12 @@ class ImportRun {
     }
   }
 
-  /** The last release has one route, so it is in both rows. */
+  /** This version's restore also stands beside both routes of its import. */
   #add(what: string, unit: string, { name, route }: Way, value: number): void {
-    const rows = name === 'timbala' ? [route] : ['pieces', 'remote write'];
-    const columns = route === 'restore' ? (['restore', ['pieces', 'remote write']] as const) : ([name, rows] as const);
-    for (const row of columns[1])
-      this.#measurements.add(`I4 ${this.#scenario.name}, ${row}: ${what}`, unit, columns[0], value);
+    const add = (row: Way['route'], column: string): void =>
+      this.#measurements.add(`I4 ${this.#scenario.name}, ${row}: ${what}`, unit, column, value);
+    add(route, name);
+    if (route === 'restore' && name === 'timbala') for (const row of importRoutes) add(row, 'restore');
   }
 
   async measure(way: Way): Promise<void> {
@@ -159,8 +161,8 @@ class ImportRun {
       await sendBlocks(source, async (body) => void (await send(server.url, [{ shard: 0, samplesCount: 0, body }])));
       await peer.compact(server.url);
       await server.quiet(quietTimeoutMs);
-      const way = { name: peer.name, checkout: '', route: 'remote write' } as const;
-      this.#add('CPU time', 'ns', way, ((server.cpuSeconds() - before) * 1e9) / this.#samplesCount);
+      const sampleNs = ((server.cpuSeconds() - before) * 1e9) / this.#samplesCount;
+      for (const route of importRoutes) this.#add('CPU time', 'ns', { name: peer.name, checkout: '', route }, sampleNs);
     });
   }
 
@@ -176,20 +178,15 @@ export async function benchImport(
   withRestore: boolean,
 ): Promise<Row[]> {
   const measurements = new Measurements();
-  const ways: Way[] = [
-    ...(['pieces', 'remote write', 'restore'] as const)
-      .filter((route) => withRestore || route !== 'restore')
-      .map((route) => ({
-        name: 'timbala',
-        checkout: repositoryRoot,
-        route,
-      })),
-    ...versions.slice(1).map((version) => ({ ...version, route: 'pieces' as const })),
-  ];
-  for (const scenario of scenarios.filter(({ name }) => names.test(name))) {
+  const routes = withRestore ? [...importRoutes, 'restore' as const] : importRoutes;
+  for (const scenario of scenarios) {
+    // A name such as "three members, restore" chooses one route.
+    const chosen = routes.filter((route) => names.test(scenario.name) || names.test(`${scenario.name}, ${route}`));
+    const ways = chosen.flatMap((route) => versions.map((version): Way => ({ ...version, route })));
+    if (ways.length === 0) continue;
     progress(`${scenario.name}: writing blocks`);
     using run = new ImportRun(options, scenario, measurements);
-    if (withRestore) await run.prepare();
+    if (chosen.includes('restore')) await run.prepare();
     // Earlier releases make one sample of a downsampled window, so their time would not compare.
     const own = ways.filter(({ name }) => name === 'timbala' || !scenario.resolutionMs);
     for (const way of turns(scenario.name, options.rounds, own)) await run.measure(way);
