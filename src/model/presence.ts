@@ -38,8 +38,10 @@ export function presenceSeries(siteId: string, instance: string, work: readonly 
 
 /** Whether these are the presences of two sites that write the same series. */
 export function areRivals(some: Labels, other: Labels): boolean {
-  const workOf = (labels: Labels) => new Set(labels.get(workLabel).split(' '));
-  return some.get(siteLabel) !== other.get(siteLabel) && !workOf(some).isDisjointFrom(workOf(other));
+  if (some.get(siteLabel) === other.get(siteLabel)) return false;
+  const hashesOf = (labels: Labels) => labels.get(workLabel).split(' ');
+  const hashes = new Set(hashesOf(some));
+  return hashesOf(other).some((hash) => hashes.has(hash));
 }
 
 /** The same selector, but without the presence, unless it asks for that by name. Most selectors can't match it, and stay as they are. */

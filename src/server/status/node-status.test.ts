@@ -18,7 +18,7 @@ test('a node reports its options, memory and limits, and redirects Prometheus’
     assert.deepEqual(Object.fromEntries(changed), {
       'http-bind-addr': '127.0.0.1:0',
       'http-advertise-addr': 'test:1',
-    'allow-anonymous': 'admin',
+      'allow-anonymous': 'admin',
       retention: '90d',
       memory: '384MiB',
       'trace-url': 'http://127.0.0.1:1/v1/traces?key=<secret>',
