@@ -19,7 +19,8 @@ before(async () => {
 after(() => started.node.close());
 
 test('nothing changes until a bound user asks for data', async () => {
-  assert.equal(outcome(await as('unbound', 'shop').write(meter, 1)), '204');
+  assert.equal(outcome(await as('unbound', 'shop').write(meter, 1)), '511 TENANT_REFUSED');
+  assert.equal(outcome(await as('unbound').write(meter, 1)), '204');
   assert.equal(outcome(await as('unbound').get('status/tsdb')), '200');
   assert.deepEqual(await as('both').data('status/user'), {
     isLogInOn: true,
