@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Labels, Matcher } from '../../model/index.ts';
+import { Labels, ListFacts, Matcher, withFacts } from '../../model/index.ts';
 import { PromqlEngine } from '../engine.ts';
 import { Hints, type PairKind } from '../known-selectors.ts';
 import { MemoryQueryable } from '../memory-queryable.ts';
@@ -106,4 +106,20 @@ test('lists of series and label names lack the label, unless a selector names it
   const names = await queryable.labelNames({ selectors: named, ...range }, control);
   assert.deepEqual(names, ['__name__', '__replica__', 'job']);
   assert.deepEqual(await queryable.labelValues('__replica__', { selectors: [], ...range }, control), ['a', 'b']);
+});
+
+test('a list that storage keeps is united once for each set of replica labels', async (context) => {
+  const request = { selectors: [[new Matcher('__name__', '=', 'hits_total')]], startMs: 0, endMs: intervalMs };
+  const inner = storage();
+  const kept = await inner.series(request, control);
+  const facts = new ListFacts();
+  inner.series = async () => withFacts(kept, facts);
+  const uniting = context.mock.method(ReplicaLabels.prototype, 'shownOf');
+  const list = (names: string[]) =>
+    new PairedQueryable(inner, new ReplicaLabels(names), new Hints()).series(request, control);
+  // A caller owns its list.
+  assert.equal((await list([])).splice(0).length, 3);
+  assert.equal((await list([])).length, 3);
+  assert.equal(uniting.mock.callCount(), 1);
+  assert.equal((await list(['job'])).length, 1);
 });
