@@ -61,7 +61,7 @@ export const importTable = {
     modules: ['base', 'ports', 'model', 'wasm', 'wire', 'promql', 'documents', 'relabel', 'targets'],
     types: ['api'],
   },
-  forward: { modules: ['base', 'ports', 'model', 'wire', 'documents', 'relabel', 'targets'], types: [] },
+  forward: { modules: ['base', 'ports', 'model', 'wire', 'documents', 'relabel', 'targets'], types: ['wasm'] },
   scheduler: { modules: ['base'], types: ['ports'] },
   cluster: { modules: ['base', 'ports', 'model', 'wire', 'documents'], types: ['promql'] },
   backup: { modules: ['base', 'ports', 'model', 'storage'], types: ['wasm'] },

@@ -9,7 +9,7 @@ import {
   histogramsAddress, histogramsCountMax, metadataAddress, metadataCountMax, rawAddress, rowBytes, rowsAddress, rowsCountMax,
   samplesCountMax, samplesEndAddress, startBytes, startsAddress, startsCountMax, timestampsAddress, valuesAddress,
 } from './layout.ts';
-import { fieldContent, fieldNumber, fieldWireType, readField, readVarint, wireFixed64, wireVarint } from './protobuf.ts';
+import { fieldContent, fieldNumber, fieldWireType, readField, readVarint, wireFixed64, wireVarint } from '../common/protobuf.ts';
 import { hashHigh, hashLow } from '../common/raw-hash.ts';
 import { outOfBoundsFuture, outOfBoundsOld, reject } from './rejections.ts';
 import { statusOk, statusProtobufCorrupt, statusSamplesTooMany } from './status.ts';

@@ -5,7 +5,7 @@ import { crc32 } from './crc32.ts';
 import { convertedAddress, rawBytesMax } from './layout.ts';
 import {
   fieldContent, fieldNumber, fieldWireType, readField, readVarint, varintEnd, wireBytes, wireFixed64, wireVarint,
-} from './protobuf.ts';
+} from '../common/protobuf.ts';
 
 const fieldCount: u32 = 1;
 const fieldFloatCount: u32 = 2;

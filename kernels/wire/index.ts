@@ -5,7 +5,7 @@ import { initializeCrc } from './crc32.ts';
 import { takeNotedEntries } from './handover.ts';
 import { bodyAddress, headerDecompressedBytes, headerErrorOffset, initializeLayout, rawAddress, rawBytesMax } from './layout.ts';
 import { readRequest, setNewSeriesReference } from './request.ts';
-import { decompress, readSnappyLength, snappyPosition } from './snappy.ts';
+import { decompress, readSnappyLength, snappyPosition } from '../common/snappy.ts';
 import { statusDecompressedTooLarge, statusSnappyCorrupt } from './status.ts';
 import { setTenant } from './tenant.ts';
 

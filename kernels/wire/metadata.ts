@@ -2,7 +2,7 @@
 // minute. That is as often as senders of 1.0 send it. Repeated metadata only costs a lookup in a small table.
 import { addMetadata, latestMs } from './columns.ts';
 import { knownMetadataAddress, knownMetadataCount } from './layout.ts';
-import { fieldContent, fieldNumber, fieldWireType, readField, readVarint, varintEnd, wireVarint } from './protobuf.ts';
+import { fieldContent, fieldNumber, fieldWireType, readField, readVarint, varintEnd, wireVarint } from '../common/protobuf.ts';
 import { metricNameSymbol, noSymbol, symbolHashAt, symbolsCount } from './symbols.ts';
 import { saltLow } from './tenant.ts';
 

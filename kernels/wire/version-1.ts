@@ -15,7 +15,7 @@ import {
   walkSample,
 } from './columns.ts';
 import { hashKeyAddress, rawAddress, rowsCountMax } from './layout.ts';
-import { fieldContent, fieldNumber, fieldWireType, readField, wireBytes } from './protobuf.ts';
+import { fieldContent, fieldNumber, fieldWireType, readField, wireBytes } from '../common/protobuf.ts';
 import { hashedBytesMax, hashRaw } from '../common/raw-hash.ts';
 import { addLabel } from './series-labels.ts';
 import { statusOk } from './status.ts';

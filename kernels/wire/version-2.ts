@@ -10,7 +10,7 @@ import { rawAddress, rowsCountMax } from './layout.ts';
 import { beginMetadata, noteMetadata } from './metadata.ts';
 import {
   fieldContent, fieldNumber, fieldWireType, readField, readVarint, varintEnd, wireBytes, wireVarint,
-} from './protobuf.ts';
+} from '../common/protobuf.ts';
 import { forgetLabelTerms, hashReferences } from './references.ts';
 import { labelReferenceInvalid } from './rejections.ts';
 import { addLabel, refuse } from './series-labels.ts';

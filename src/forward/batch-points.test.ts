@@ -12,6 +12,10 @@ import { symbolizedRequest } from '../../test/fixtures/wasm/wire-symbols.ts';
 import { packRequest, wrapSnappy } from '../wire/index.ts';
 import { readersOf } from './batch-points.ts';
 import { sourceLabelsOf } from './source-labels.ts';
+import { SnappyKernel } from '../wasm/index.ts';
+import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
+
+const snappy = new SnappyKernel(loadTestModule('snappy'));
 
 const bounds = [BigInt(minMs), BigInt(maxMs)] as const;
 
@@ -32,7 +36,7 @@ for (const [version, requests, decode] of [
       const pushed = { version, times: { fromMs: minMs, toMs: maxMs } };
       const batch = { tenant: '', isOfRules: false, queuedMs: 0, pushed, packed: packRequest(wrapSnappy(request)) };
       const found: string[] = [];
-      for (const point of readersOf(batch)) {
+      for (const point of readersOf(batch, snappy)) {
         while (point.next()) {
           if (point.kind === 'metadata' || point.kind === 'exemplar') continue;
           const { buffer, byteOffset } = point.view;

@@ -1,8 +1,9 @@
-// The URL of an entry: posts one body of remote write 1.0, and describes the response.
+// The URL of an entry: compresses and posts one request of remote write 1.0, and describes the response.
 import { errorText, kib, minuteMs, reportIfBug, secondMs } from '../base/index.ts';
 import { concernsSamples, samplesIn } from '../model/index.ts';
 import type { Clock } from '../ports/index.ts';
 import { type ClientPorts, JobClient, StatusError } from '../targets/client/index.ts';
+import type { SnappyKernel } from '../wasm/index.ts';
 import { reasonsHeader, skippedHeader, skippedIn } from '../wire/index.ts';
 import type { WriteResponse } from './decision.ts';
 import type { ForwardEntry } from './settings/index.ts';
@@ -31,15 +32,19 @@ export const failureOf = ({ reason, text }: EndpointResponse): ReceiverFailure =
 export const receiverText = ({ reason, response }: ReceiverFailure): string =>
   response ? `${reason} (${JSON.stringify(response)})` : reason;
 
+export type EndpointPorts = ClientPorts & { readonly snappy: SnappyKernel };
+
 export class WriteEndpoint {
   readonly #entry: ForwardEntry;
   readonly #clock: Clock;
   readonly #client: JobClient;
+  readonly #snappy: SnappyKernel;
   readonly #headers: Readonly<Record<string, string>>;
 
-  constructor(entry: ForwardEntry, ports: ClientPorts) {
+  constructor(entry: ForwardEntry, ports: EndpointPorts) {
     this.#entry = entry;
     this.#clock = ports.clock;
+    this.#snappy = ports.snappy;
     this.#client = new JobClient(entry, entry.path, ports);
     this.#headers = {
       ...Object.fromEntries(entry.headers.map(([name, value]) => [name.toLowerCase(), value])),
@@ -49,10 +54,11 @@ export class WriteEndpoint {
     };
   }
 
-  /** Never rejects. */
-  async post(body: Uint8Array): Promise<EndpointResponse> {
+  /** `request`: a WriteRequest, which is not read after the call has returned its promise. Never rejects. */
+  async post(request: Uint8Array): Promise<EndpointResponse> {
     const { url, remote_timeout: timeoutMs } = this.#entry;
     try {
+      const body = this.#snappy.compress(request);
       const options = { headers: this.#headers, isStatusEnough: true, bodyHeader: skippedHeader };
       const answer = await this.#client.post(url, 'application/x-protobuf', body, timeoutMs, options);
       const { 'retry-after': retryAfter, location } = answer.headers;

@@ -6,9 +6,8 @@ import { errorText, hasCode, kib, mib, minuteMs, present, reportIfBug, secondMs 
 import type { Labels } from '../model/index.ts';
 import { type Hashes, type Log, sleep } from '../ports/index.ts';
 import { relabelingOf } from '../relabel/index.ts';
-import type { ClientPorts } from '../targets/client/index.ts';
 import { isWanted, orderRuleOf, readersOf } from './batch-points.ts';
-import { type ReceiverFailure, WriteEndpoint } from './endpoint.ts';
+import { type EndpointPorts, type ReceiverFailure, WriteEndpoint } from './endpoint.ts';
 import { type ForwardGap, type GapExtent, type GapReason, queuedBetween, type SampleTimes } from './gaps.ts';
 import { LoopWatch } from './loop-watch.ts';
 import { MetadataSender } from './metadata-sender.ts';
@@ -39,7 +38,7 @@ const probedPartsMax = 4;
 const quietMs = 10 * secondMs;
 
 export interface SenderContext {
-  readonly ports: ClientPorts & { readonly hashes: Hashes; readonly log: Log; readonly isMember: boolean };
+  readonly ports: EndpointPorts & { readonly hashes: Hashes; readonly log: Log; readonly isMember: boolean };
   readonly queue: BatchQueue;
   readonly pushedTimes: PushedTimes;
   /** Saves the cursors. Never throws. */
@@ -255,14 +254,14 @@ export class EntrySender {
 
   /** Returns the parts that the round has no room for. */
   #addBatch(round: SendRound, batch: QueuedBatch, rest: BatchParts | undefined): BatchParts | undefined {
-    const readers = rest?.readers ?? readersOf(batch);
+    const readers = rest?.readers ?? readersOf(batch, this.#context.ports.snappy);
     try {
       for (let next = rest?.next ?? readers.next(); !next.done; next = readers.next()) {
         if (round.isFull) return { readers, next };
         round.add(next.value, orderRuleOf(batch));
       }
     } catch (error) {
-      // Storage has its own decoder. A request that only that one can read must not stop the entry for ever.
+      // Storage has read the request. If it still cannot be read here, it must not stop the entry for ever.
       if (!batch.pushed || !hasCode(error, 'WIRE_CORRUPT')) throw error;
       this.noteGap('damaged', batch.pushed.times);
     }
@@ -274,14 +273,15 @@ export class EntrySender {
     const endMax = start + probedBytesMax;
     for (let position = start, read; position < endMax && (read = queue.read(position)); position = read.next) {
       if (read.batch.queuedMs > startMs + probedAheadMs) return;
-      if (isWanted(read.batch, this.cursor)) yield* readersOf(read.batch).take(probedPartsMax);
+      if (isWanted(read.batch, this.cursor))
+        yield* readersOf(read.batch, this.#context.ports.snappy).take(probedPartsMax);
     }
   }
 
   *#newestBatchesFrom(start: number): Generator<PointReader> {
     const { queue } = this.#context;
     for (const batch of queue.newestFirst(Math.max(start, queue.end - probedBytesMax)))
-      if (isWanted(batch, this.cursor)) yield* readersOf(batch).take(probedPartsMax);
+      if (isWanted(batch, this.cursor)) yield* readersOf(batch, this.#context.ports.snappy).take(probedPartsMax);
   }
 
   #noteFailure(failure: RetriedFailure): void {

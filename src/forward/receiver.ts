@@ -155,7 +155,7 @@ export class RemoteReceiver {
       if (parts.length > 1 || points.length > this.#sizeLimit.pointsMax)
         return this.#sendParts(parts, evidence, sending);
       const sentMs = this.#clock.monotonicMs();
-      const response = await this.#endpoint.post(round.list.bodyOf(points));
+      const response = await this.#endpoint.post(round.list.viewOf(points));
       const respondedMs = this.#clock.monotonicMs();
       if (isAccepted(response)) {
         this.#accept(points, response, sending);

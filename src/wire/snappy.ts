@@ -1,6 +1,6 @@
 // Snappy's block format (google/snappy, format_description.txt). Blocks are written without compression, which every
-// reader accepts and which costs almost nothing. Reading supports all blocks, and serves small requests, imports and
-// forwarding. For storage, the kernel `wire` decompresses.
+// reader accepts and which costs almost nothing. Reading supports all blocks, and serves remote read and imports. Storage and
+// forwarding use kernels.
 import { ByteReader, ByteWriter, TimbalaError } from '../base/index.ts';
 
 const literalBytesMax = 65_536;

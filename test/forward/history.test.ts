@@ -11,6 +11,8 @@ import { type HttpClient, sleep } from '../../src/ports/index.ts';
 import { type StreamedSeries, unwrapSnappy } from '../../src/wire/index.ts';
 import { FloatChunkEncoder } from '../../src/wire/prometheus-chunks/index.ts';
 import { forwarding, parsedFile, startMs } from './site.ts';
+import { SnappyKernel } from '../../src/wasm/index.ts';
+import { loadTestModule } from '../fixtures/wasm/modules.ts';
 
 async function* stored(all: readonly Record<string, string>[], timeMs = 0): AsyncGenerator<StreamedSeries> {
   const samples = new SampleBuffer();
@@ -38,6 +40,7 @@ async function send(stepsCount: number, firstAccepted: number, body: string) {
     client: { post, get: () => assert.fail(), lookUp: () => assert.fail() },
     files: filesOf(),
     hashes: new NodeHashes(),
+    snappy: new SnappyKernel(loadTestModule('snappy')),
     userAgent: '',
     memoryBytes: mib,
   });

@@ -184,12 +184,15 @@ test('one series with more samples than a round has room for arrives whole and i
   assert.ok(site.requests.every(({ samples }) => samples.length * kib < mib));
 });
 
-test('a body that only storage can read becomes a gap, and the entry goes on', async () => {
+test('a body that cannot be read becomes a gap, and the entry goes on', async () => {
   const site = new ForwardSite(entries);
   const pushed = { version: 1, times: { fromMs: startMs - hourMs, toMs: startMs } } as const;
-  // The length 0, padded to ten bytes.
+  // The length 0, padded to ten bytes, which the same decompressor reads for both.
   const body = Uint8Array.of(...Array<number>(9).fill(128), 0);
   site.forwarder.append([{ tenant: 'default', queuedMs: startMs, pushed, body }]);
+  await site.advance(secondMs);
+  assert.deepEqual(site.gapReasons, []);
+  site.forwarder.append([{ tenant: 'default', queuedMs: startMs, pushed, body: body.subarray(0, -1) }]);
   site.push(requestOf(startMs));
   await site.advance(secondMs);
   assert.deepEqual([site.timesAt(), site.gapReasons], [[startMs], ['damaged']]);

@@ -15,6 +15,7 @@ import type { ThreadPorts } from '../../src/server/ground/role.ts';
 import { encodeWriteRequest, packRequest, unwrapSnappy, wrapSnappy } from '../../src/wire/index.ts';
 import { oneSample, TestLog, until } from '../fixtures/server/node.ts';
 import { forwarding, parsedFile, startMs } from './site.ts';
+import { loadTestModule } from '../fixtures/wasm/modules.ts';
 
 const settings = parsedFile(JSON.stringify(forwarding({ central: {} }))).settings.forward;
 
@@ -44,7 +45,14 @@ async function start(aheadMs = 0, given = settings, { disk = new SimDisk(), isSt
     disk,
     log,
     workers: { spawn, createChannel: () => assert.fail() },
-    start: { logLevel: 'error', dataDirectory: '', memoryBytes: mib, userAgent: '', isMember: false },
+    start: {
+      logLevel: 'error',
+      dataDirectory: '',
+      memoryBytes: mib,
+      userAgent: '',
+      isMember: false,
+      snappyModule: loadTestModule('snappy'),
+    },
     members: new Members(),
     waitingBytesMax: kib,
     pushedBytesMax: kib,

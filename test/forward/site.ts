@@ -15,6 +15,8 @@ import { parseNodeFile } from '../../src/server/sections.ts';
 import { forwardProblems } from '../../src/server/forward/problems.ts';
 import { encodeWriteRequest, packRequest, unwrapSnappy, wrapSnappy, type WriteVersion } from '../../src/wire/index.ts';
 import { oneSample, TestLog } from '../fixtures/server/node.ts';
+import { SnappyKernel } from '../../src/wasm/index.ts';
+import { loadTestModule } from '../fixtures/wasm/modules.ts';
 
 export const startMs = Date.UTC(2026, 0, 1);
 
@@ -96,6 +98,7 @@ export class ForwardSite {
       client: { post, get: () => assert.fail(), lookUp: () => assert.fail() },
       files: filesOf(this.files),
       hashes: new NodeHashes(),
+      snappy: new SnappyKernel(loadTestModule('snappy')),
       userAgent: '',
       isMember: this.#isMember,
       memoryBytes: this.#memoryBytes,

@@ -1,4 +1,4 @@
-// The wire format of protobuf (protobuf.dev, "Encoding"), as far as remote write needs it: reads varints and skips fields. Lengths are
+// The wire format of protobuf (protobuf.dev, "Encoding"), as far as the kernels need it: varints, and the bounds of fields. Lengths are
 // compared with the remaining space and never added first, so they cannot overflow.
 
 /** Wire types. */
@@ -70,4 +70,13 @@ function readAnyField(at: usize, end: usize): usize {
   }
   const width: usize = fieldWireType == wireFixed64 ? 8 : fieldWireType == wireFixed32 ? 4 : 0;
   return width != 0 && end - fieldContent >= width ? fieldContent + width : 0;
+}
+
+/** Returns the end. */
+export function writeVarint(start: usize, value: u64): usize {
+  let at = start;
+  let rest = value;
+  for (; rest >= 128; rest >>= 7) store<u8>(at++, <u8>rest | 128);
+  store<u8>(at, <u8>rest);
+  return at + 1;
 }
