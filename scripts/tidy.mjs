@@ -66,10 +66,10 @@ export const importTable = {
   cluster: { modules: ['base', 'ports', 'model', 'wire', 'documents'], types: ['promql'] },
   backup: { modules: ['base', 'ports', 'model', 'storage'], types: ['wasm'] },
   distributed: { modules: ['base', 'ports', 'model', 'storage', 'promql'], types: ['cluster'] },
-  api: { modules: ['base', 'ports', 'model', 'wire', 'documents'], types: ['promql', 'storage'] },
+  api: { modules: ['base', 'ports', 'model', 'wire', 'documents', 'export'], types: ['promql', 'storage'] },
   access: { modules: ['base', 'model', 'documents', 'limits', 'targets', 'api'], types: ['ports'] },
   usage: { modules: ['base', 'model', 'storage', 'promql', 'cluster'], types: ['ports', 'api'] },
-  client: { modules: ['base', 'ports', 'model', 'wire', 'backup', 'access', 'node'], types: ['export'] },
+  client: { modules: ['base', 'ports', 'model', 'wire', 'backup', 'access', 'export', 'node'], types: [] },
   import: {
     modules: ['base', 'model', 'wasm', 'wire', 'storage', 'promql', 'documents', 'limits', 'backup', 'client'],
     types: ['ports'],
@@ -77,7 +77,7 @@ export const importTable = {
   proof: { modules: ['base', 'ports', 'model', 'promql', 'client'], types: [] },
   export: { modules: ['base', 'model', 'wire'], types: ['ports'] },
   node: { modules: ['base', 'ports'], types: [], files: ['src/wire/grpc.ts'] },
-  server: { modules: except('client', 'import', 'proof', 'export', 'node', 'cli', 'server'), types: [] },
+  server: { modules: except('client', 'import', 'proof', 'node', 'cli', 'server'), types: [] },
   cli: {
     modules: [
       'base',

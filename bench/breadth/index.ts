@@ -2,7 +2,7 @@
 // are sorted by their ratio to the best peer.
 import { geometricMean, ratioOf, type Row } from '../report.ts';
 import type { BenchOptions } from '../run.ts';
-import { measurePairs, measureSite, measureTargets } from './stores.ts';
+import { measureLongSeries, measurePairs, measureSite, measureTargets } from './stores.ts';
 import { Survey } from './survey.ts';
 import { measureWrites } from './writes.ts';
 
@@ -36,7 +36,7 @@ function meanOf(rows: readonly Row[], others: readonly string[]): Row {
 export async function benchBreadth(options: BenchOptions, names: RegExp): Promise<Row[]> {
   const survey = new Survey(names, options.rounds);
   for (const [size, share] of Object.entries(sizes)) {
-    for (const measure of [measureSite, measurePairs, measureTargets, measureWrites])
+    for (const measure of [measureSite, measurePairs, measureLongSeries, measureTargets, measureWrites])
       await measure({ ...options, scale: share * options.scale }, size, survey);
   }
   const peerNames = options.peers.filter(({ isOurs }) => !isOurs).map(({ name }) => name);

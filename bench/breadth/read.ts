@@ -146,6 +146,16 @@ export const remoteRead = (name: string, metric: string, answerType: ReadAnswerT
   },
 });
 
+const exportByHttp = (asked: Asked, selector: string): Promise<Reply> =>
+  request(asked, { method: 'GET', path: `/api/v1/export?${new URLSearchParams({ 'match[]': selector }).toString()}` });
+
+/** As `curl` asks for it. 0.10.0 lacks the route. */
+export const fetchedExport = (selector: string): Read => ({
+  name: 'export by HTTP',
+  lackedBy: ['prometheus', 'before'],
+  ask: (asked) => exportByHttp(asked, selector),
+});
+
 /** Our time is that of the node and of `timbala export`. VictoriaMetrics exports over HTTP, and only JSON lines have the same content. */
 export const exported = (format: string, selector: string): Read => ({
   name: `export as ${format}`,
@@ -154,10 +164,7 @@ export const exported = (format: string, selector: string): Read => ({
   lackedBy: format === 'jsonl' ? ['prometheus'] : ['prometheus', 'victoriametrics'],
   async ask(asked) {
     const { peer, server, directory } = asked;
-    if (!peer.isOurs) {
-      const path = `/api/v1/export?${new URLSearchParams({ 'match[]': selector }).toString()}`;
-      return request(asked, { method: 'GET', path });
-    }
+    if (!peer.isOurs) return exportByHttp(asked, selector);
     const file = join(directory, 'export');
     const flags = [`--format=${format}`, `--output=${file}`, `--http-addr=${new URL(server.url).host}`];
     const { cpuSeconds } = await runCommand(peer.checkout ?? repositoryRoot, ['export', selector, ...flags]);

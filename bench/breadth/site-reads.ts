@@ -1,5 +1,5 @@
 // What is asked of the site of load/kubernetes-site.ts: each way out, and each family of PromQL.
-import { exported, federation, instant, list, panel, type Read, remoteRead, status } from './read.ts';
+import { exported, federation, fetchedExport, instant, list, panel, type Read, remoteRead, status } from './read.ts';
 
 const cadvisor = '{job="kubelet"}';
 const memory = 'container_memory_rss';
@@ -27,6 +27,7 @@ const waysOut: readonly Read[] = [
   remoteRead('remote read of samples', memory, 'samples'),
   remoteRead('remote read of chunks', memory, 'chunks'),
   exported('jsonl', gauges),
+  fetchedExport(gauges),
   // These repeat the labels for each sample.
   exported('openmetrics', memory),
   exported('csv', memory),

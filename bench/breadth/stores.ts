@@ -1,15 +1,16 @@
-// Fills the servers for each group of reads: a Kubernetes site, the same from an HA pair, and targets.
+// Fills the servers for each group of reads: a Kubernetes site, the same from an HA pair, a few long series, and targets.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { secondMs } from '../../src/base/index.ts';
+import { postWrite, writeBody } from '../../test/fixtures/server/node.ts';
 import { serve, textType, withEnding } from '../../test/scrape/support.ts';
 import { dashboardsLayout, KubernetesSite, siteIntervalMs } from '../load/kubernetes-site.ts';
 import { load, loadedMs, scrape } from '../panels.ts';
 import type { Peer } from '../peer.ts';
 import { type BenchOptions, scaled } from '../run.ts';
 import { type Started, withArguments, withGroup } from '../side-by-side.ts';
-import { activeTargetsCount, type Read, status } from './read.ts';
+import { activeTargetsCount, exported, fetchedExport, type Read, status } from './read.ts';
 import { pairReads, siteReads } from './site-reads.ts';
 import type { Survey } from './survey.ts';
 
@@ -74,6 +75,40 @@ export const measurePairs = (options: BenchOptions, size: string, survey: Survey
       { site: site(0), isTo: (peer) => !isOurs(peer) },
     ];
   });
+
+const longReads = [exported('jsonl', 'long'), fetchedExport('long')];
+const longSeriesCount = 120;
+const stepsPerRequest = 250;
+
+/** At full size, 4.2 million samples on the disk. Half of the series have integers. */
+export async function measureLongSeries(options: BenchOptions, size: string, survey: Survey): Promise<void> {
+  const stage = `${size}, long series`;
+  if (survey.chosen(stage, longReads).length === 0) return;
+  const stepsCount = scaled(35_000, options.scale);
+  const endMs = Date.now();
+  const flushing = options.peers.filter(({ flush }) => flush);
+  await withGroup(options, flushing, async (group) => {
+    for (let first = 0; first < stepsCount; first += stepsPerRequest) {
+      const steps = Array.from({ length: Math.min(stepsPerRequest, stepsCount - first) }, (_, at) => first + at);
+      const seriesOf = (_: unknown, host: number) => ({
+        labels: ['__name__', 'long', 'host', `host-${host}`],
+        timestampsMs: steps.map((step) => endMs - (stepsCount - step) * siteIntervalMs),
+        values: Float64Array.from(
+          steps,
+          (step) => Math.round(1e6 * (2 + Math.sin(step / 50 + host))) / (host % 2 ? 1 : 1000),
+        ),
+      });
+      const body = writeBody(Array.from({ length: longSeriesCount }, seriesOf));
+      for (const { server } of group) {
+        const response = await postWrite(server.url, body);
+        if (!response.ok)
+          throw new Error(`${server.name} answered a write with ${response.status}: ${await response.text()}`);
+      }
+    }
+    for (const { peer, server } of group) await peer.flush?.(server.url);
+    await survey.measure(stage, group, longReads, endMs);
+  });
+}
 
 const targetsRead: Read = {
   ...status('targets', 'targets'),

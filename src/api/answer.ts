@@ -5,6 +5,7 @@ import { answerDeletePreview } from './delete-preview.ts';
 import { answerLabels, answerLabelValues, answerSeries, answerSeriesNodes } from './discovery.ts';
 import { type ApiError, errorBody, toApiError } from './errors.ts';
 import { answerExemplars } from './exemplars.ts';
+import { answerExport, linesHeaders } from './export.ts';
 import { answerFederate } from './federate.ts';
 import { answerFormatQuery, answerParseQuery, answerTsdb, answerTsdbBlocks } from './expressions.ts';
 import { ChunkWriter } from './chunk-writer.ts';
@@ -30,7 +31,9 @@ export interface ApiAnswer {
 
 type Answerer = (context: QueryContext, call: ApiCall) => AnswerChunks | Promise<AnswerChunks>;
 
-const answerers: Readonly<Record<Exclude<QueryEndpoint, 'remote_read' | 'federate' | SearchEndpoint>, Answerer>> = {
+const answerers: Readonly<
+  Record<Exclude<QueryEndpoint, 'remote_read' | 'export' | 'federate' | SearchEndpoint>, Answerer>
+> = {
   query: answerQuery,
   query_range: answerQueryRange,
   series: answerSeries,
@@ -65,6 +68,7 @@ async function answerContent(
 ): Promise<Pick<ApiAnswer, 'chunks' | 'headers' | 'isLazy'>> {
   const { endpoint } = call;
   if (endpoint === 'remote_read') return answerRemoteRead(context, call);
+  if (endpoint === 'export') return { chunks: await answerExport(context, call), headers: linesHeaders, isLazy: true };
   if (endpoint === 'federate') return { ...(await answerFederate(context, call)), isLazy: false };
   if (isSearch(endpoint)) return { ...(await answerSearch(context, call)), isLazy: false };
   return { chunks: await answerers[endpoint](context, call), headers: {}, isLazy: false };

@@ -1,6 +1,7 @@
 // An API call that a query worker answers, and what its handler needs: the engine, the reader of the storage, and
 // PromQL's parser. All of this is passed in, so that the same handlers also run in one thread, and in tests over a
 // storage in memory.
+import type { NumberText } from '../export/index.ts';
 import type { Tenants } from '../model/index.ts';
 import type { FloatHistogram, Others, PromqlEngine, QueryControl, SeriesView } from '../promql/index.ts';
 import type * as PromqlNumbers from '../promql/numbers/index.ts';
@@ -23,6 +24,7 @@ export type QueryEndpoint =
   | 'query_exemplars'
   | 'metadata'
   | 'remote_read'
+  | 'export'
   | 'tsdb'
   | 'tsdb_blocks'
   | 'cardinality'
@@ -37,9 +39,7 @@ export type QueryEndpoint =
  * Formats samples as JSON: `[1435781430.781,"0.25"]`, separated by commas. The returned bytes are valid until the next
  * call.
  */
-export interface SampleText {
-  /** Maximum number of samples in one call of `samples`. */
-  readonly samplesMax: number;
+export interface SampleText extends NumberText {
   samples(timestampsMs: Float64Array, values: Float64Array, from: number, to: number): Uint8Array;
   sample(timeMs: number, value: number): Uint8Array;
 }
@@ -138,7 +138,8 @@ export function incompleteness({ view }: QueryContext, { parameters, endpoint }:
   if (!['', 'true', 'false'].includes(text)) {
     throw invalidParameter('partial_response', `cannot parse ${JSON.stringify(text)}: "true" or "false" is expected`);
   }
-  if (text === 'false') return view.warnings().join('; ') || undefined;
+  // The lines of an export have no place for warnings, and its user may delete the original.
+  if (text === 'false' || (text === '' && endpoint === 'export')) return view.warnings().join('; ') || undefined;
   if (text === 'true' || !endpointsOfSamples.includes(endpoint) || view.lacks().length === 0) return undefined;
   const remedy =
     'The Status page says how to get them back, or how to give them up. With partial_response=true, you get the rest';

@@ -63,6 +63,7 @@ const typeByCode: Readonly<Partial<Record<ErrorCode, ErrorType>>> = {
   DISK_UNAVAILABLE: 'unavailable',
   DISK_FULL: 'unavailable',
   STORE_FULL: 'unavailable',
+  EXPORT_INCOMPLETE: 'execution',
   READ_TOO_LARGE: 'execution',
   READ_NOT_MEMBER: 'unavailable',
   READ_INCOMPLETE: 'unavailable',

@@ -66,7 +66,9 @@ export function summarizeQuery(
     return taken.toWellFormed();
   };
   const query = parameters.get('query');
-  const selectors = parameters.all('match[]').filter((text) => text !== '');
+  const selectors = [...parameters.all('match[]'), ...(endpoint === 'export' ? parameters.all('match') : [])].filter(
+    (text) => text !== '',
+  );
   const params = {
     ...(query !== '' && { query: take(query) }),
     ...(selectors.length > 0 && { 'match[]': selectors.map(take).filter((text) => text !== '') }),

@@ -149,7 +149,7 @@ async function transfer(from: TestNode, to: TestNode, format: string): Promise<s
     ...ports,
     tell: (said) => void (told += said),
     writeText: async (parts) => {
-      for await (const part of parts) written += part;
+      written = Buffer.concat(await Array.fromAsync(parts)).toString();
     },
     openDirectory: () => disk,
   });

@@ -1,7 +1,14 @@
 // The node to which a `timbala` command connects: its URL, log-in and certificates, and why a request to it has failed. No proxy is taken.
 import { isBug, receivedCode, TimbalaError } from '../base/index.ts';
 import { protocol, protocolHeader } from '../model/index.ts';
-import { networkReason, type OutgoingRequest, readTextSync, readTlsFiles, requestHttp } from '../node/index.ts';
+import {
+  type IncomingAnswer,
+  networkReason,
+  type OutgoingRequest,
+  readTextSync,
+  readTlsFiles,
+  requestHttp,
+} from '../node/index.ts';
 import { type Environment, httpAddressVariable, tlsVariables, tokenVariables } from './variables.ts';
 import { type Credentials, credentialsOf } from './credentials.ts';
 import { LocalAdmin } from './local-admin.ts';
@@ -46,7 +53,7 @@ export async function requestNode(
   { url, credentials, localAdmin, headers, tls }: AskedNode,
   path: string,
   request: OutgoingRequest = {},
-): Promise<Response> {
+): Promise<IncomingAnswer> {
   return requestHttp(url + path, {
     ...request,
     headers: {
@@ -60,7 +67,7 @@ export async function requestNode(
   });
 }
 
-export interface NodeAnswer extends Pick<Response, 'ok' | 'status' | 'headers'> {
+export interface NodeAnswer extends Pick<IncomingAnswer, 'ok' | 'status' | 'headers'> {
   readonly body: Buffer;
 }
 
@@ -82,7 +89,7 @@ export async function tryNode(
     const patience = request.patienceMs && { signal: AbortSignal.timeout(request.patienceMs) };
     const response = await requestNode(node, path, { ...request, ...patience });
     const { ok, status, headers } = response;
-    return { ok, status, headers, body: Buffer.from(await response.arrayBuffer()) };
+    return { ok, status, headers, body: await response.bytes() };
   } catch (error) {
     return connectionFailure(error);
   }

@@ -1,11 +1,12 @@
 // The requests of `timbala export` to a running node. They are repeated while the node is busy or restarts.
-import { minuteMs, present, secondMs, TimbalaError } from '../base/index.ts';
-import type { ExportNode } from '../export/index.ts';
-import type { OutgoingRequest } from '../node/index.ts';
+import { minuteMs, secondMs, TimbalaError } from '../base/index.ts';
+import { exportFramesType, type ExportNode } from '../export/index.ts';
+import type { IncomingAnswer, OutgoingRequest } from '../node/index.ts';
 import { type Clock, sleep } from '../ports/index.ts';
 import {
   answerFailure,
   type AskedNode,
+  codedErrorIn,
   connectionFailure,
   errorIn,
   failureText,
@@ -15,6 +16,8 @@ import {
 
 const patienceMs = 5 * minuteMs;
 const retryAfterMs = 2 * secondMs;
+/** What a node of 0.10.0 answers, or a proxy that passes on only the routes of such a node. */
+const withoutRoute = [403, 404, 405];
 
 export interface ExportAsking {
   readonly clock: Clock;
@@ -24,23 +27,29 @@ export interface ExportAsking {
   readonly warn: (warning: string) => void;
 }
 
-/** Throws EXPORT_REFUSED, EXPORT_TOO_LARGE. */
+function unanswerable(body: string): TimbalaError {
+  const coded = codedErrorIn(422, body);
+  return coded?.code === 'EXPORT_INCOMPLETE' ? coded : new TimbalaError('EXPORT_TOO_LARGE', errorIn(body));
+}
+
+/** Throws EXPORT_INCOMPLETE, EXPORT_REFUSED, EXPORT_TOO_LARGE. */
 export function exportNodeAt(node: AskedNode, { clock, isPartial, warn }: ExportAsking): ExportNode {
   // An error before the first samples is most likely permanent.
   let hasGivenSamples = false;
   const ask = async <Answer>(
     path: string,
     init: OutgoingRequest,
-    take: (response: Response) => Promise<Answer>,
+    take: (response: IncomingAnswer) => Promise<Answer>,
+    alsoTaken: readonly number[] = [],
   ): Promise<Answer> => {
     const endMs = clock.monotonicMs() + patienceMs;
     for (;;) {
       let failure: RequestFailure;
       try {
         const response = await requestNode(node, `/api/v1/${path}`, init);
-        if (response.ok) return await take(response);
+        if (response.ok || alsoTaken.includes(response.status)) return await take(response);
         const body = await response.text();
-        if (response.status === 422) throw new TimbalaError('EXPORT_TOO_LARGE', errorIn(body));
+        if (response.status === 422) throw unanswerable(body);
         if (response.status < 500) throw refused(answerFailure(node, response.status, body, 'read'));
         const reason = errorIn(body);
         const isIncomplete = reason.startsWith('READ_INCOMPLETE');
@@ -65,7 +74,7 @@ export function exportNodeAt(node: AskedNode, { clock, isPartial, warn }: Export
         `${path}?${form.toString()}`,
         {},
         async (response) =>
-          (await response.json()) as { readonly data: unknown; readonly warnings?: readonly string[] },
+          JSON.parse(await response.text()) as { readonly data: unknown; readonly warnings?: readonly string[] },
       );
       // With a limit, the warnings also say that there are more results.
       if (!form.has('limit')) for (const warning of warnings) warn(warning);
@@ -76,7 +85,17 @@ export function exportNodeAt(node: AskedNode, { clock, isPartial, warn }: Export
       const init = { method: 'POST', headers, body };
       const answer = await ask(`read?partial_response=${isPartial ?? false}`, init, async (response) => response.body);
       hasGivenSamples = true;
-      return present(answer, 'body of an answer');
+      return answer;
+    },
+    lines: (form) => {
+      form.set('partial_response', String(isPartial ?? false));
+      const headers = { 'content-type': 'application/x-www-form-urlencoded', accept: exportFramesType };
+      const take = async (response: IncomingAnswer) => {
+        if (response.headers.get('content-type') !== exportFramesType) return void (await response.bytes());
+        hasGivenSamples = true;
+        return response.body;
+      };
+      return ask('export', { method: 'POST', headers, body: Buffer.from(form.toString()) }, take, withoutRoute);
     },
   };
 }

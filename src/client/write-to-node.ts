@@ -9,6 +9,7 @@ import {
   type AskedNode,
   failureText,
   jsonIn,
+  type NodeAnswer,
   type NodeRequest,
   type RequestFailure,
   tryNode,
@@ -42,7 +43,7 @@ export interface WriteConditions {
 
 /** Checks that the node lets this user write and read. Throws IMPORT_REFUSED. */
 export async function demandNode(node: AskedNode, clock: Clock): Promise<WriteConditions> {
-  let headers = new Headers();
+  let headers: NodeAnswer['headers'] = new Headers();
   const ask = () => tryWrite(node, emptyRequest, 1, (told) => (headers = told));
   const failure = await ask();
   if (!Array.isArray(failure)) {
@@ -168,7 +169,7 @@ async function tryWrite(
   node: AskedNode,
   body: Uint8Array,
   version: 1 | 2,
-  onHeaders?: (headers: Headers) => void,
+  onHeaders?: (headers: NodeAnswer['headers']) => void,
 ): Promise<Rejection[] | WriteFailure> {
   const headers = {
     'content-type': `application/x-protobuf${version === 2 ? ';proto=io.prometheus.write.v2.Request' : ''}`,

@@ -4,12 +4,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { sampleLine, samplesOf } from '../../test/fixtures/import/text-import.ts';
+import { loadTestModule } from '../../test/fixtures/wasm/modules.ts';
 import { Labels, SampleBuffer } from '../model/index.ts';
+import { TextKernel } from '../wasm/index.ts';
 import { guardFormula, unguardFormula } from '../wire/index.ts';
 import { csvFormat } from './csv.ts';
 import type { ExportedPiece, ExportSource, TextExportFormat } from './format.ts';
-import { jsonLinesFormat } from './json-lines.ts';
+import { JsonLines, jsonLinesFormat } from './json-lines.ts';
 import { openMetricsFormat } from './openmetrics.ts';
+import { TextWriter } from './text.ts';
 
 interface TestSample {
   readonly timeMs: number;
@@ -113,6 +116,34 @@ for (const [name, format] of Object.entries(textFormats)) {
     );
   });
 }
+
+test('the kernel writes the same JSON lines', async () => {
+  const kernel = new TextKernel(loadTestModule('text'));
+  const round = fc.tuple(fc.integer({ min: -999, max: 999 }), fc.integer({ min: -12, max: 22 }));
+  const value = fc.oneof(
+    fc.double(),
+    fc.maxSafeInteger(),
+    round.map(([digits, exponent]) => Number(`${digits}e${exponent}`)),
+  );
+  await fc.assert(
+    fc.property(
+      fc.array(value, { minLength: 1, maxLength: 20 }),
+      fc.integer({ min: -(2 ** 43), max: 2 ** 43 }),
+      (values, timeMs) => {
+        const given = new SampleBuffer(2 * kernel.samplesMax);
+        given.values.fill(0.1).set(values);
+        given.timestampsMs.fill(timeMs);
+        const [expected, found] = [undefined, kernel].map((each) => {
+          const writer = new TextWriter();
+          new JsonLines(writer, each).write(given, 0, given.values.length - 1);
+          return Buffer.from(writer.take()).toString();
+        });
+        assert.equal(found, expected);
+      },
+    ),
+    { numRuns: 100 },
+  );
+});
 
 test('no cell begins with a sign that a spreadsheet evaluates, wherever it divides the text', async () => {
   await fc.assert(

@@ -1,4 +1,9 @@
-export type { ExportFormat, ExportRange, LeftOut } from './format.ts';
+export { allTimes, type ExportFormat, type ExportRange, type LeftOut } from './format.ts';
 export { type ExportFormatName, exportFormatNames, exportFormats } from './formats.ts';
-export type { ExportNode } from './metric-reader.ts';
-export { NodeSource } from './node-source.ts';
+export { type ExportFrame, exportFramesType, type ExportNote, frameHead } from './frames.ts';
+export { JsonLines, type NumberText } from './json-lines.ts';
+export { type ExportNode, ofEachServer } from './metric-reader.ts';
+export { openNodeLines } from './node-lines.ts';
+export { NodeSource, parseSelector } from './node-source.ts';
+export { searchTime } from './time-search.ts';
+export { TextWriter } from './text.ts';

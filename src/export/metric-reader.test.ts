@@ -31,6 +31,7 @@ function samplesOf(startMs: number, endMs: number): SampleBuffer {
 function nodeThatTires(samplesMax: number, random: SeededRandom): ExportNode {
   return {
     ask: () => assert.fail(),
+    lines: () => assert.fail(),
     stream: async (body) => {
       const { queries } = decodeReadRequest(unwrapSnappy(body, 2 ** 20));
       if (random.below(4) === 0 && queries.length > 1) throw new TimbalaError('EXPORT_TOO_LARGE', 'too much');
@@ -85,7 +86,7 @@ test('native histograms are left out and counted', async () => {
     yield frames.take();
   };
   const leftOut: unknown[] = [];
-  const node: ExportNode = { ask: () => assert.fail(), stream: async () => stream() };
+  const node: ExportNode = { ask: () => assert.fail(), lines: () => assert.fail(), stream: async () => stream() };
   const reader = new MetricReader(node, (...what) => void leftOut.push(what));
   for await (const piece of reader.read([selector], range, async () => all)) assert.fail(piece.labels.toString());
   assert.deepEqual(leftOut, [[260, 'native histogram']]);

@@ -17,7 +17,7 @@ export class TextWriter {
   }
 
   /** The caller owns the result. */
-  take(): Uint8Array {
+  take(): Uint8Array<ArrayBuffer> {
     const taken = this.#bytes.subarray(0, this.#length);
     this.#bytes = Buffer.allocUnsafeSlow(2 * chunkBytes);
     this.#length = 0;
@@ -35,6 +35,15 @@ export class TextWriter {
     this.#reserve(bytes.length);
     this.#bytes.set(bytes, this.#length);
     this.#length += bytes.length;
+  }
+
+  text(text: string): void {
+    this.#reserve(3 * text.length);
+    this.#length += this.#bytes.write(text, this.#length);
+  }
+
+  removeLast(bytesCount: number): void {
+    this.#length -= bytesCount;
   }
 
   /** For short texts that have only ASCII. */

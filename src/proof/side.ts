@@ -180,7 +180,7 @@ export class Side {
         ...posted,
         signal,
       });
-      for await (const chunk of response.body ?? []) {
+      for await (const chunk of response.body) {
         sizeBytes += chunk.length;
         if (sizeBytes > responseBytesMax) return [413, `the result has more than ${sizeText(responseBytesMax)}`];
         chunks.push(chunk);

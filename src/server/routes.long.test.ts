@@ -32,7 +32,7 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
       ...v1(
         'scrape_pools scrape_pools/config status/jobs targets targets/explain targets/metadata targets/relabel_steps',
       ),
-      ...v1('query query_range query_exemplars format_query parse_query read metadata'),
+      ...v1('query query_range query_exemplars format_query parse_query read export metadata'),
       ...v1('series series/nodes labels label/:name/values cardinality admin/tsdb/delete_series/preview'),
       ...v1('search/label_names search/label_values search/metric_names'),
       ...v1('rules alerts alertmanagers documents'),

@@ -107,6 +107,7 @@ export function requestsFor(job: string): Record<QueryEndpoint, RouteRequest[]> 
     query: api(instant(`count(${all})`), instant(all), instant(`${all}[1h]`), instant(`${all}&explain=true`)),
     query_range: api(`query_range?query=${all}&start=${startMs / 1000}&end=${endMs / 1000}&step=5m`),
     remote_read: [read('samples'), read('chunks')],
+    export: api(`export?${match}&skip_histograms=true`),
     labels: api(`labels?${match}`),
     label_values: api(`label/id/values?${match}`),
     search_metric_names: api(`search/metric_names?${match}`),

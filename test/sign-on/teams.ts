@@ -175,6 +175,7 @@ export const questions: readonly Question[] = [
   api('search/metric_names', { 'search[]': 'm_', include_metadata: 'true', ...range }),
   api('search/label_values', { label: 'namespace', ...range }),
   ...[{}, { limit: 2 }, { metric: 'm_only_1_total' }, { metric: 'm_only_1' }].map((form) => api('metadata', form)),
+  api('export', { ...all, skip_histograms: 'true' }),
   api('format_query', { query: 'm_recent' }),
   api('parse_query', { query: 'm_recent' }),
   [`/federate?${textOf({ 'match[]': all['match[]'] })}`],

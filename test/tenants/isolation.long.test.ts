@@ -130,6 +130,7 @@ const questions: readonly Question[] = [
     'cardinality',
   ].map((path) => api(path, range)),
   api('labels', { ...range, limit: 3 }),
+  api('export', { 'match[]': '{__name__=~"m_.*"}', skip_histograms: 'true', ...range }),
   api('search/metric_names', { 'search[]': 'm_', include_metadata: 'true', ...range }),
   api('search/label_values', { label: '__a', ...range }),
   ...['m_float_none', 'm_text', 'm_otlp'].map((metric) => api('metadata', { metric })),

@@ -47,6 +47,7 @@ export const parameterDescriptions: Readonly<Record<string, ParameterDescription
   match: parameter('string', 'up', 'the selector of a retention entry; all series if it is missing'),
   'match[]': repeated('up', 'a series selector; a series is selected if any of them matches'),
   match_target: parameter('string', '{job="node"}', 'a selector for the labels of targets'),
+  max_rows_per_line: parameter('integer', '1000', 'samples in each line of an export, at most 100,000'),
   metric: parameter('string', 'up', 'name of the metric'),
   metric_name_pattern: parameter('string', 'timbala_.*', 'a regular expression that whole names have to match'),
   name: parameter('string', 'global', 'name of the stored setting, or of the token'),
@@ -86,6 +87,7 @@ export const parameterDescriptions: Readonly<Record<string, ParameterDescription
     'the SHA-256 of the secret, which should be random and begin with timbala_',
   ),
   skip_head: parameter('boolean', 'false', 'leaves out what is only in memory'),
+  skip_histograms: parameter('boolean', 'true', 'leaves out native histograms, which otherwise make an export fail'),
   sort: parameter('string', 'series', 'sort order: series, or else growth for cardinality and disk for usage'),
   unread_days: parameter(
     'integer',

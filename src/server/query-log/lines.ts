@@ -1,5 +1,13 @@
 // The lines of the query log. They have the fields of Prometheus, and then Timbala's own.
-import { type ApiError, Parameters, type QueryEndpoint, type ReadStats, statsOf, tenantsOf } from '../../api/index.ts';
+import {
+  type ApiError,
+  exportTimeMs,
+  Parameters,
+  type QueryEndpoint,
+  type ReadStats,
+  statsOf,
+  tenantsOf,
+} from '../../api/index.ts';
 import { kib, reportIfBug, secondMs } from '../../base/index.ts';
 import { tenantsText } from '../../model/index.ts';
 import type { HttpRequest } from '../../ports/index.ts';
@@ -100,10 +108,14 @@ function orUndefined<Value>(parse: () => Value): Value | undefined {
 /** No text is cut, because a client could otherwise hide what it reads behind a comment. */
 function paramsOf({ endpoint, parameterTexts, receivedMs }: Omit<LoggedRequest, 'request'>): object {
   const parameters = orUndefined(() => new Parameters(...parameterTexts)) ?? new Parameters();
+  const timeMsOf = (text: string): number =>
+    endpoint === 'export'
+      ? exportTimeMs(text, receivedMs, { parseTimestampMs, parseDurationParameter })
+      : parseTimestampMs(text);
   // The queries of a remote read have a range each. Other routes read only the first value.
   const timesOf = (name: string): number[] =>
     (endpoint === 'remote_read' ? parameters.all(name) : [parameters.get(name)]).flatMap((text) =>
-      text === '' ? [] : (orUndefined(() => parseTimestampMs(text)) ?? []),
+      text === '' ? [] : (orUndefined(() => timeMsOf(text)) ?? []),
     );
   const query = parameters.get('query');
   if (endpoint === 'query') {

@@ -1,5 +1,5 @@
 // An answer that a query worker is sending. It prepares one chunk ahead, so that the last chunk can be marked as such.
-import { reuseChunk } from '../../api/index.ts';
+import { type ExportChunk, reuseChunk } from '../../api/index.ts';
 import { discardIfLarge } from '../../base/index.ts';
 import type { TextKernel } from '../../wasm/index.ts';
 import { AnswerEncoder } from './answer-encoder.ts';
@@ -24,7 +24,7 @@ export class RunningAnswer {
   /** `release` is called once, when the answer has been sent or discarded. */
   constructor(
     chunks: Iterable<Uint8Array<ArrayBuffer>>,
-    { encoding, endpoint }: QueryCall,
+    { encoding, endpoint, encodedBefore }: QueryCall,
     kernel: TextKernel,
     release: () => void,
   ) {
@@ -36,19 +36,22 @@ export class RunningAnswer {
     this.encoder = new AnswerEncoder(
       encoding,
       firstChunk.length,
-      Boolean(this.#next.done),
+      Boolean(this.#next.done) && endpoint !== 'export',
       endpoint === 'query_range' ? kernel : undefined,
     );
+    this.encoder.goOnFrom(encodedBefore);
     this.#first = this.#encode(firstChunk);
   }
 
-  #encode(chunk: Uint8Array<ArrayBuffer>): AnswerChunk {
+  #encode(chunk: Uint8Array<ArrayBuffer> & Partial<Pick<ExportChunk, 'note'>>): AnswerChunk {
+    const { note } = chunk;
     const isLast = Boolean(this.#next.done);
     if (isLast) this.#release();
-    const encoded = this.encoder.encode(chunk, isLast);
+    // The text of an export goes on after the last chunk of a slice.
+    const encoded = this.encoder.encode(chunk, note ? note.cursor === undefined : isLast);
     // The text of a large answer has hundreds of megabytes, which the garbage collector would let pile up.
     if (encoded !== chunk) discardIfLarge(chunk);
-    return { chunk: encoded, isLast };
+    return note ? { chunk: encoded, isLast, note, encoded: this.encoder.state } : { chunk: encoded, isLast };
   }
 
   /** A short, whole answer in JSON becomes a string, which costs less to copy to the main thread than a buffer does to move. */
