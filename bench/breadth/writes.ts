@@ -1,12 +1,18 @@
 // The ways in: OTLP as a collector sends it, and remote write. Each turn sends new samples of the same series.
+import { readFileSync } from 'node:fs';
+import { connect } from 'node:http2';
+import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import snappy from 'snappyjs';
 import { mib, secondMs } from '../../src/base/index.ts';
+import { grpcBodyOf } from '../../src/wire/grpc.ts';
 import { unwrapSnappy } from '../../src/wire/index.ts';
 import { protobufOfJson } from '../../src/wire/otlp/index.ts';
+import { grpcCall } from '../../test/fixtures/node/grpc.ts';
 import { atMs, attributesOf, type Json, translated } from '../../test/fixtures/wire/otlp-requests.ts';
 import { cpuMeter } from '../../test/support/usage.ts';
 import { openClient } from '../load/client.ts';
+import type { Peer } from '../peer.ts';
 import { progress } from '../report.ts';
 import { type BenchOptions, rotated, scaled } from '../run.ts';
 import { type Started, untilIdle, withArguments, withGroup } from '../side-by-side.ts';
@@ -25,7 +31,9 @@ interface Shape {
   readonly pointsPerMetric: number;
   readonly samplesPerPoint: number;
   readonly dataOf: (dataPoints: Json[]) => Json;
-  readonly valuesOf: (count: number) => Json;
+  readonly valuesOf: (count: number, timeMs: number) => Json;
+  /** After so many scrapes, a resource is replaced by a new one. They take turns. */
+  readonly lifeScrapesCount?: number;
 }
 
 const sums: Shape = {
@@ -64,14 +72,34 @@ const exponentialHistograms: Shape = {
   },
 };
 
+/** Three buckets of each point have the exemplar of another trace. */
+const withExemplars: Shape = {
+  ...explicitHistograms,
+  valuesOf: (count, timeMs) => ({
+    ...explicitHistograms.valuesOf(count, timeMs),
+    exemplars: [0.02, 0.07, 0.3].map((asDouble, at) => ({
+      ...atMs(timeMs - at),
+      asDouble,
+      traceId: `${timeMs}${count}${at}`.padStart(32, 'a'),
+      spanId: `${count}${at}`.padStart(16, 'b'),
+    })),
+  }),
+};
+
+const deltas: Shape = {
+  ...sums,
+  dataOf: (dataPoints) => ({ sum: { aggregationTemporality: 1, isMonotonic: true, dataPoints } }),
+  valuesOf: (count) => ({ asInt: String(count % 17) }),
+};
+
 interface Protocol {
-  readonly pathOf: (peerName: string) => string;
+  /** Undefined: gRPC. */
+  readonly pathOf?: (peerName: string) => string;
   readonly headers: Readonly<Record<string, string>>;
   readonly bodiesOf: (json: Uint8Array) => Uint8Array[];
-  readonly lackedBy?: string;
 }
 
-export const otlp: Protocol = {
+export const otlp: Required<Protocol> = {
   pathOf: (name) => (name === 'victoriametrics' ? '/opentelemetry/v1/metrics' : '/api/v1/otlp/v1/metrics'),
   headers: { 'content-type': 'application/x-protobuf', 'content-encoding': 'gzip' },
   bodiesOf: (json) => [gzipSync(protobufOfJson(json))],
@@ -81,7 +109,6 @@ const otlpAsJson: Protocol = {
   ...otlp,
   headers: { 'content-type': 'application/json' },
   bodiesOf: (json) => [json],
-  lackedBy: 'victoriametrics',
 };
 
 const remoteWrite2: Protocol = {
@@ -92,28 +119,51 @@ const remoteWrite2: Protocol = {
     'x-prometheus-remote-write-version': '2.0.0',
   },
   bodiesOf: (json) => translated(json).bodies.map((body) => snappy.compress(unwrapSnappy(body, 32 * mib))),
-  lackedBy: 'victoriametrics',
 };
 
-const writes = [
+const grpc: Protocol = {
+  headers: { 'grpc-encoding': 'gzip' },
+  // The first byte says that the message is compressed.
+  bodiesOf: (json) => otlp.bodiesOf(json).map((message) => grpcBodyOf(message).fill(1, 0, 1)),
+};
+
+interface Write {
+  readonly name: string;
+  readonly shape: Shape;
+  readonly protocol: Protocol;
+  readonly isLackedBy?: (peer: Peer) => boolean;
+}
+
+const isVictoria = ({ name }: Peer): boolean => name === 'victoriametrics';
+/** With their usual settings, the peers store no deltas and serve no gRPC. Neither did 0.10.0. */
+const isPeerOrOld = ({ isOurs, checkout }: Peer): boolean =>
+  !isOurs ||
+  (checkout !== undefined && /"version": "0\.10\./.test(readFileSync(join(checkout, 'package.json'), 'utf8')));
+
+const writes: readonly Write[] = [
   { name: 'OTLP sums', shape: sums, protocol: otlp },
   { name: 'OTLP explicit histograms', shape: explicitHistograms, protocol: otlp },
   { name: 'OTLP exponential histograms', shape: exponentialHistograms, protocol: otlp },
-  { name: 'OTLP as JSON', shape: sums, protocol: otlpAsJson },
-  { name: 'remote write 2.0', shape: sums, protocol: remoteWrite2 },
+  { name: 'OTLP as JSON', shape: sums, protocol: otlpAsJson, isLackedBy: isVictoria },
+  { name: 'remote write 2.0', shape: sums, protocol: remoteWrite2, isLackedBy: isVictoria },
+  { name: 'OTLP with exemplars', shape: withExemplars, protocol: otlp, isLackedBy: isVictoria },
+  { name: 'OTLP with deltas', shape: deltas, protocol: otlp, isLackedBy: isPeerOrOld },
+  { name: 'OTLP with churn', shape: { ...sums, lifeScrapesCount: 3 }, protocol: otlp },
+  { name: 'OTLP by gRPC', shape: sums, protocol: grpc, isLackedBy: isPeerOrOld },
 ];
-type Write = (typeof writes)[number];
 
 /** Each load has metrics of its own. */
 const prefixOf = (write: Write): string => `load${writes.indexOf(write)}`;
 
 function resourceMetrics(write: Write, resource: number, startMs: number, scrape: number): Json {
-  const { metricsCount, pointsPerMetric, dataOf, valuesOf } = write.shape;
+  const { metricsCount, pointsPerMetric, dataOf, valuesOf, lifeScrapesCount } = write.shape;
+  const id = lifeScrapesCount ? `${resource}-${Math.floor((scrape + resource) / lifeScrapesCount)}` : resource;
+  const timeMs = startMs + (scrape + 1) * intervalMs;
   const attributes = attributesOf({
     'service.name': `service-${resource % 20}`,
     'service.namespace': prefixOf(write),
-    'service.instance.id': `instance-${resource}`,
-    'k8s.pod.name': `service-${resource % 20}-5c8b7f9d64-${resource}`,
+    'service.instance.id': `instance-${id}`,
+    'k8s.pod.name': `service-${resource % 20}-5c8b7f9d64-${id}`,
     'k8s.node.name': `node-${resource % 7}`,
     'telemetry.sdk.language': 'java',
   });
@@ -124,8 +174,8 @@ function resourceMetrics(write: Write, resource: number, startMs: number, scrape
       'http.response.status_code': '200',
     }),
     startTimeUnixNano: `${startMs}000000`,
-    ...atMs(startMs + (scrape + 1) * intervalMs),
-    ...valuesOf((scrape + 1) * (resource + point + 1)),
+    ...atMs(timeMs),
+    ...valuesOf((scrape + 1) * (resource + point + 1), timeMs),
   });
   const metrics = Array.from({ length: metricsCount }, (_, metric) => ({
     name: `${prefixOf(write)}.http.server.operation${metric}`,
@@ -147,15 +197,12 @@ function* bodiesOfTurn(write: Write, resourcesCount: number, startMs: number, tu
   }
 }
 
-/** The time counts until the server is idle, so that work which it puts off is paid for. */
-async function cpuMsOf(
-  started: Started,
-  { pathOf, headers }: Protocol,
+async function sendByHttp(
+  { peer, server }: Started,
+  { pathOf, headers }: Required<Protocol>,
   bodies: readonly Uint8Array[],
-): Promise<number> {
-  const { peer, server } = started;
+): Promise<void> {
   const client = openClient(server.url);
-  const usedMs = cpuMeter(server.pid);
   for (const body of bodies) {
     const response = await client.request({ method: 'POST', path: pathOf(peer.name), headers, body });
     const text = await response.body.text();
@@ -163,6 +210,26 @@ async function cpuMsOf(
       throw new Error(`${peer.name} answered a write with ${response.statusCode}: ${text}`);
   }
   await client.close();
+}
+
+async function sendByGrpc(
+  { peer, server }: Started,
+  { headers }: Protocol,
+  bodies: readonly Uint8Array[],
+): Promise<void> {
+  const session = connect(server.url);
+  for (const body of bodies) {
+    const { status, text } = await grpcCall(session, body, headers);
+    if (status !== '0') throw new Error(`${peer.name} answered a call with ${status}: ${text}`);
+  }
+  session.close();
+}
+
+/** The time counts until the server is idle, so that work which it puts off is paid for. */
+async function cpuMsOf(started: Started, protocol: Protocol, bodies: readonly Uint8Array[]): Promise<number> {
+  const { pathOf } = protocol;
+  const usedMs = cpuMeter(started.server.pid);
+  await (pathOf ? sendByHttp(started, { ...protocol, pathOf }, bodies) : sendByGrpc(started, protocol, bodies));
   await untilIdle([started]);
   return usedMs();
 }
@@ -177,12 +244,12 @@ export async function measureWrites(options: BenchOptions, size: string, survey:
   const startMs = endMs - turnsCount * scrapesPerTurn * intervalMs;
   await withGroup(
     options,
-    withArguments(options.peers, { prometheus: ['--web.enable-otlp-receiver'] }),
+    withArguments(options.peers, { prometheus: ['--web.enable-otlp-receiver', '--enable-feature=exemplar-storage'] }),
     async (group) => {
       await untilIdle(group);
       for (const write of chosen) {
-        const { name, shape, protocol } = write;
-        const able = group.filter(({ peer }) => peer.name !== protocol.lackedBy);
+        const { name, shape, protocol, isLackedBy } = write;
+        const able = group.filter(({ peer }) => !isLackedBy?.(peer));
         const samplesCount =
           scrapesPerTurn * resourcesCount * shape.metricsCount * shape.pointsPerMetric * shape.samplesPerPoint;
         for (let turn = 0; turn < turnsCount; turn++) {
@@ -192,7 +259,7 @@ export async function measureWrites(options: BenchOptions, size: string, survey:
             if (turn >= warmUpTurnsCount) survey.add(size, name, 'µs a sample', each, (1000 * usedMs) / samplesCount);
           }
         }
-        const stored = instant(name, `{job=~"${prefixOf(write)}/.*", instance="instance-1"}`);
+        const stored = instant(name, `{job=~"${prefixOf(write)}/.*", instance=~"instance-1(-.*)?"}`);
         await survey.compare(`${size}: ${name}`, able, stored, endMs);
       }
     },

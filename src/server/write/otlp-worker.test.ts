@@ -45,6 +45,7 @@ test('requests wait while earlier translations use too much memory', async () =>
       logLevel: 'warn',
       requestBytesMax: 64 * kib,
       scrapeModule: loadTestModule('scrape'),
+      otlpModule: loadTestModule('otlp'),
     },
     terms,
   );
@@ -74,6 +75,7 @@ test('a request over the limit is refused, whether compressed or not', async () 
       logLevel: 'warn',
       requestBytesMax: 64 * kib,
       scrapeModule: loadTestModule('scrape'),
+      otlpModule: loadTestModule('otlp'),
     },
     terms,
   );
@@ -92,6 +94,7 @@ test('if the worker dies, its request fails and the next request starts another 
       logLevel: 'warn',
       requestBytesMax: 64 * kib,
       scrapeModule: loadTestModule('scrape'),
+      otlpModule: loadTestModule('otlp'),
     },
     terms,
   );
@@ -114,6 +117,7 @@ test('the worker ends after an hour without a request', async () => {
       logLevel: 'warn',
       requestBytesMax: 64 * kib,
       scrapeModule: loadTestModule('scrape'),
+      otlpModule: loadTestModule('otlp'),
     },
     terms,
   );

@@ -1,4 +1,4 @@
-// Reads exemplars of OTLP and gives them the same labels as Prometheus.
+// Reads exemplars of OTLP and gives them the same labels as Prometheus. kernels/otlp/exemplars.ts does that for most known series.
 import { type Attribute, readAttributes } from './attributes.ts';
 import type { FieldReader } from '../field-reader.ts';
 
@@ -10,7 +10,9 @@ export interface OtlpExemplar {
 }
 
 /** Limit for names and values together. If all labels exceed it, only those of the trace are kept. */
-const labelCharactersMax = 128;
+export const labelCharactersMax = 128;
+export const traceLabel = 'trace_id';
+export const spanLabel = 'span_id';
 
 /** Undefined if the exemplar has no value. */
 export function readExemplar(reader: FieldReader): OtlpExemplar | undefined {
@@ -28,8 +30,8 @@ export function readExemplar(reader: FieldReader): OtlpExemplar | undefined {
   }
   if (value === undefined) return undefined;
   const ofTrace = [
-    { key: 'trace_id', value: traceId },
-    { key: 'span_id', value: spanId },
+    { key: traceLabel, value: traceId },
+    { key: spanLabel, value: spanId },
   ].filter((label) => label.value !== '');
   const others = (attributes ? readAttributes(attributes) : []).filter(
     ({ key }) => !ofTrace.some((label) => label.key === key),

@@ -6,7 +6,7 @@ import type { DenseBuckets, ExponentialPoint, HistogramPoint } from './points.ts
  * For a point without a threshold. Prometheus stored it until 3.16, as Timbala always has. A series whose threshold fell to 0 would seem to
  * have been reset.
  */
-const usualZeroThreshold = 1e-128;
+export const usualZeroThreshold = 1e-128;
 
 /** The counts of a delta may fall, like those of a gauge. Throws HISTOGRAM_INVALID if Prometheus would refuse the histogram, too. */
 export function nativeHistogramOf(point: ExponentialPoint, isDelta: boolean): NativeHistogram {

@@ -2,6 +2,7 @@
 // reading one allocates nothing.
 import type { FieldReader } from '../field-reader.ts';
 import { type OtlpExemplar, readExemplar } from './exemplars.ts';
+import type { MetricKind } from './names.ts';
 
 /** The common fields of all kinds of data points. */
 export interface DataPoint {
@@ -88,6 +89,13 @@ export class DataPointReader {
       return true;
     }
     return false;
+  }
+
+  /** For a caller that needs only the common fields. */
+  any(kind: MetricKind): DataPoint {
+    if (kind === 'histogram') return this.histogram();
+    if (kind === 'exponential histogram') return this.exponential();
+    return kind === 'summary' ? this.summary() : this.number();
   }
 
   /** The next call changes the result. */

@@ -63,11 +63,24 @@ export class RepeatedDeltas {
     return this.#repeated.size > 0;
   }
 
+  /** The number of a delta is the sum of this one, that of its labels, and its time. */
+  numberOfMetric(metric: string): number {
+    if (metric !== this.#metric.text) this.#metric = { text: metric, number: numberOf(metric) };
+    return this.#metric.number;
+  }
+
+  numberOfLabels(labels: PointLabels): number {
+    return this.#labelNumbers.getOrInsertComputed(labels, () => numberOf(textOf(labels)));
+  }
+
+  /** For the deltas that the kernel has written in the first translation. */
+  note(numbers: Float64Array): void {
+    for (const number of numbers) this.#numbers.push(number);
+  }
+
   /** False: the caller writes the point. Throws WIRE_TOO_LARGE. */
   holds<Point extends ObservedPoint>({ metric, labels, point, write }: Delta<Point>): boolean {
-    if (metric !== this.#metric.text) this.#metric = { text: metric, number: numberOf(metric) };
-    if (!this.#labelNumbers.has(labels)) this.#labelNumbers.set(labels, numberOf(textOf(labels)));
-    const number = this.#metric.number + (this.#labelNumbers.get(labels) as number) + point.timeMs;
+    const number = this.numberOfMetric(metric) + this.numberOfLabels(labels) + point.timeMs;
     if (!this.#repeated) this.#numbers.push(number);
     if (!this.#repeated?.has(number)) return false;
     const key = JSON.stringify([metric, point.timeMs]) + textOf(labels);
