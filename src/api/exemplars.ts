@@ -5,7 +5,7 @@ import { type AnswerChunks, type ApiCall, completeness, optionalTimeParameter, t
 import { withoutParameterName } from './discovery.ts';
 import { ApiError } from './errors.ts';
 import { successJson } from './expressions.ts';
-import { ChunkWriter, labelsJson } from './chunk-writer.ts';
+import { ChunkWriter, labelsJson, labelsWriter, quoteJson } from './chunk-writer.ts';
 import { annotationsJson } from './result-json.ts';
 
 export async function answerExemplars(context: QueryContext, call: ApiCall): Promise<AnswerChunks> {
@@ -32,15 +32,19 @@ function* exemplarsJson(
   warnings: readonly string[],
 ): AnswerChunks & Generator<Uint8Array<ArrayBuffer>> {
   const writer = new ChunkWriter();
+  const writeLabels = labelsWriter(writer, (name) => `${quoteJson(name)}:`, quoteJson);
   writer.text('{"status":"success","data":[');
   for (const [i, { labels, exemplars }] of found.entries()) {
     writer.text(`${i === 0 ? '' : ','}{"seriesLabels":${labelsJson(labels.pairs)},"exemplars":[`);
-    for (const [k, exemplar] of exemplars.entries()) {
-      const { labels: own, value, timestampMs } = exemplar;
-      const valueJson = `"${numbers.formatSampleValue(value)}"`;
-      writer.text(
-        `${k === 0 ? '' : ','}{"labels":${labelsJson(own.pairs)},"value":${valueJson},"timestamp":${timestampMs / 1000}}`,
-      );
+    for (const [k, { labels: own, value, timestampMs }] of exemplars.entries()) {
+      writer.text(k === 0 ? '{"labels":{' : ',{"labels":{');
+      writeLabels(own.pairs);
+      // To join short texts first would take longer than to write them.
+      writer.text('},"value":"');
+      writer.text(numbers.formatSampleValue(value));
+      writer.text('","timestamp":');
+      writer.text(String(timestampMs / 1000));
+      writer.text('}');
       if (writer.isFull) yield writer.take();
     }
     writer.text(']}');

@@ -1,7 +1,7 @@
 // Exemplars, and the encoding of all exemplars that a series has at one timestamp (docs/formats/exemplars.md). Equal
 // sets have equal bytes, whatever the order of the sender.
 import { ByteReader, ByteWriter, compareBytes, TimbalaError } from '../base/index.ts';
-import { decodeLabels, encodeLabels } from './label-bytes.ts';
+import { encodeLabels, LabelsDecoder } from './label-bytes.ts';
 import type { Labels } from './labels.ts';
 
 /** One observation as an example for others of its series. Its labels usually contain a trace id. */
@@ -36,14 +36,18 @@ function encodeExemplar({ labels, value }: Exemplar): Uint8Array {
   return writer.copy();
 }
 
-/** Throws DECODE_…, LABELS_CORRUPT and EXEMPLARS_CORRUPT for bytes that `encodeExemplars` would not write. */
-export function decodeExemplars(bytes: Uint8Array): Exemplar[] {
+/**
+ * With one `decoder`, the exemplars of several calls share the names of their labels. Throws DECODE_…, LABELS_CORRUPT and
+ * EXEMPLARS_CORRUPT for bytes that `encodeExemplars` would not write.
+ */
+export function decodeExemplars(bytes: Uint8Array, decoder = new LabelsDecoder()): Exemplar[] {
   const reader = new ByteReader(bytes);
   if (reader.u8() !== exemplarsMark) throw new TimbalaError('EXEMPLARS_CORRUPT', 'these bytes are not exemplars');
-  const exemplars = Array.from({ length: reader.u8() }, () => {
+  const exemplars: Exemplar[] = [];
+  for (let count = reader.u8(); count > 0; count--) {
     const value = reader.f64();
-    return { labels: decodeLabels(reader.bytes(reader.uvarint())), value };
-  });
+    exemplars.push({ labels: decoder.decode(reader.bytes(reader.uvarint())), value });
+  }
   if (reader.remaining > 0) throw new TimbalaError('EXEMPLARS_CORRUPT', `${reader.remaining} bytes follow their end`);
   return exemplars;
 }

@@ -4,7 +4,7 @@
 // The result is complete unless there are more than `countMax`. In that case the reader divides the range into equal cells and reads only
 // the beginning of each, and the sieve thins out what it reads.
 import { dayMs, hasCode, kib, mib, minuteMs, TimbalaError } from '../../base/index.ts';
-import { decodeExemplars, type Matcher, SampleBuffer } from '../../model/index.ts';
+import { decodeExemplars, LabelsDecoder, type Matcher, SampleBuffer } from '../../model/index.ts';
 import { CountedControl } from '../query-control.ts';
 import type { Queryable, QueryControl, SelectedSeries, TimeRange } from '../queryable.ts';
 import type { OnLack } from './united-kinds.ts';
@@ -199,6 +199,7 @@ export class ExemplarReader {
     control.check();
     series.read(buffer);
     const found: TimedExemplar[] = [];
+    const decoder = new LabelsDecoder();
     for (let i = 0; i < buffer.count; i++) {
       const encoded = buffer.bodies?.of(buffer, i);
       if (!encoded) {
@@ -207,7 +208,7 @@ export class ExemplarReader {
       }
       control.addBytes(decodedFactor * encoded.length);
       const timestampMs = buffer.timestampsMs[i] as number;
-      for (const { labels, value } of decodeExemplars(encoded)) found.push({ labels, value, timestampMs });
+      for (const { labels, value } of decodeExemplars(encoded, decoder)) found.push({ labels, value, timestampMs });
     }
     control.countRead?.(found.length);
     return found;

@@ -66,10 +66,11 @@ const observationOf = ({ labels, value }: Exemplar): string => `${value} ${label
  * exemplar that an earlier server has is left out, even if its time differs.
  */
 function unite(copies: readonly (readonly TimedExemplar[])[]): TimedExemplar[] {
+  if (copies.length === 1) return copies.flat().sort(compare);
   const known = new Set<string>();
   const united = copies.flatMap((copy) => {
     const fresh = copy.filter((exemplar) => !known.has(observationOf(exemplar)));
-    if (copies.length > 1) for (const exemplar of fresh) known.add(observationOf(exemplar));
+    for (const exemplar of fresh) known.add(observationOf(exemplar));
     return fresh;
   });
   return united.sort(compare);

@@ -1,6 +1,6 @@
 // info(): adds the labels of info metrics with the same `instance` and `job` to series. If these labels change between steps, one input
 // series becomes several output series. The constructor reads the info metrics. The input series are read on demand.
-import { Labels, type Matcher, metricNameLabel } from '../../model/index.ts';
+import { compareUtf8, Labels, type Matcher, metricNameLabel } from '../../model/index.ts';
 import type { Grid } from '../plan/grid.ts';
 import type { CallNode, InstantSelectorNode, PlanNode } from '../plan/plan-node.ts';
 import { keepWhere } from './binary-combine.ts';
@@ -50,13 +50,30 @@ class AddedLabels {
   /** Returns the labels of the result, undefined if the series has no result, or the text of an error. */
   addTo(labels: Labels, infos: readonly Labels[]): Labels | string | undefined {
     if (infos.length === 0) return this.#areNeeded ? undefined : labels;
-    const added = new Map<string, string>();
-    for (const [name, value] of infos.flatMap((info) => info.entries())) {
-      if (metadataLabels.includes(name) || labels.has(name) || this.#wanted?.has(name) === false) continue;
-      if ((added.get(name) ?? value) !== value) return `conflicting label: ${name}`;
-      added.set(name, value);
+    let result = labels;
+    for (const info of infos) {
+      const merged = this.#merged(result, info, labels);
+      if (typeof merged === 'string') return merged;
+      result = merged;
     }
-    return added.size === 0 ? labels : Labels.of([...labels.entries(), ...added]);
+    return result;
+  }
+
+  /** `own`: those of the `labels` that the series has itself. They win over an info metric, but two info metrics must agree. */
+  #merged(labels: Labels, info: Labels, own: Labels): Labels | string {
+    const known = labels.pairs;
+    const pairs: string[] = [];
+    let at = 0;
+    for (let next = 0; next < info.pairs.length; next += 2) {
+      const name = info.pairs[next] as string;
+      const value = info.pairs[next + 1] as string;
+      if (metadataLabels.includes(name) || this.#wanted?.has(name) === false) continue;
+      for (; at < known.length && known[at] !== name && compareUtf8(known[at] as string, name) < 0; at += 2)
+        pairs.push(known[at] as string, known[at + 1] as string);
+      if (known[at] !== name) pairs.push(name, value);
+      else if (known[at + 1] !== value && !own.has(name)) return `conflicting label: ${name}`;
+    }
+    return pairs.length === at ? labels : new Labels(pairs.concat(known.slice(at)));
   }
 }
 
@@ -116,6 +133,12 @@ class InfoOperator implements VectorOperator {
     if (!target) {
       const isKept = isInfo || this.#added.addTo(series.labels, []) !== undefined;
       return isKept ? [{ dropsName: series.dropsName, labels: series.labels, inputIndex, when: undefined }] : [];
+    }
+    // Most targets have one state, whose result needs no key.
+    const [only] = target.states;
+    if (only && !only.tie && target.states.length === 1) {
+      const labels = this.#added.addTo(series.labels, only.infos);
+      if (labels instanceof Labels) return [{ dropsName: series.dropsName, labels, inputIndex, when: undefined }];
     }
     const statesByKey = new Map<string, { labels: Labels; states: number[] }>();
     const problems = new Map<number, string | Tie>();
