@@ -2,9 +2,10 @@
 import { HistogramsKernel } from './histograms.ts';
 import { RowsKernel } from './rows.ts';
 
-export function engineKernels(modules: Readonly<Record<'histograms' | 'rows', WebAssembly.Module>>): {
-  readonly growth: HistogramsKernel;
-  readonly rows: RowsKernel;
-} {
-  return { growth: new HistogramsKernel(modules.histograms), rows: new RowsKernel(modules.rows) };
+/** `sumsBytesMax`: as of RowsKernel. */
+export function engineKernels(
+  modules: Readonly<Record<'histograms' | 'rows', WebAssembly.Module>>,
+  sumsBytesMax?: number,
+): { readonly growth: HistogramsKernel; readonly rows: RowsKernel } {
+  return { growth: new HistogramsKernel(modules.histograms), rows: new RowsKernel(modules.rows, sumsBytesMax) };
 }

@@ -16,12 +16,15 @@ import {
   type QueryResult,
   type QueryValue,
 } from '../../src/promql/index.ts';
+import { engineKernels } from '../../src/wasm/index.ts';
+import { loadTestModules } from '../fixtures/wasm/modules.ts';
 import { type DataSeries, dataEndMs, dataStartMs, makeData } from '../differential/data.ts';
 import { QueryGenerator } from '../differential/query-generator.ts';
 import { testSeed as seed } from '../support/seeds.ts';
 
 const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 1500);
 const engine = new PromqlEngine();
+const kernels = engineKernels(loadTestModules());
 /** Some of the ranges are longer, and are answered in several. */
 const stretchMs = 1_000_000;
 const inStretches = new PromqlEngine({ stretchMs: 400_000 });
@@ -65,7 +68,9 @@ class SharedQueryable implements Queryable {
   fragments = playedFragments(async (request) => {
     const range = this.#rangeOf(request);
     const evaluate = (share: Queryable): Promise<Uint8Array> =>
-      evaluateFragment(request.encoded, range, shareOf(share, range), unlimited(), { stretchMs }).then(fragmentIn);
+      evaluateFragment(request.encoded, range, shareOf(share, range), unlimited(), { stretchMs, kernels }).then(
+        fragmentIn,
+      );
     const frames = await Promise.all(this.#shares.map(evaluate));
     this.answeredCount++;
     return { ...range, frames };

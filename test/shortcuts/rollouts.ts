@@ -37,6 +37,7 @@ export const panels = [
   'avg by (zone) (orders_total) unless on (zone) min by (zone) (pod_info{node="n1"})',
   'bottomk by (zone) (1, rate(orders_total[3m] offset 1m))',
   'histogram_quantile(0.9, sum by (le, zone) (rate(wait_bucket[2m])))',
+  'sum by (zone) (orders_total)',
   'increase(wait_bucket{zone!="west"}[1m])',
   // Whether such a window has two samples depends on the timestamps of the pod.
   'rate(wait_bucket[20s])',
@@ -48,7 +49,7 @@ export const panels = [
 
 /** The labels of the series of a metric, besides those of their pod. */
 function seriesOf(metric: string, { node }: Pod): Record<string, string>[] {
-  // Work is shared only from the fifth series with the same timestamps on.
+  // Neighbours with the same timestamps share their windows.
   if (metric === 'wait_bucket') return ['1', '2', '4', '8', '16', '32', '64', '128', '+Inf'].map((le) => ({ le }));
   return [metric === 'pod_info' ? { node } : {}];
 }

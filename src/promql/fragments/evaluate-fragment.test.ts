@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TimbalaError } from '../../base/index.ts';
 import { companionOf, Labels } from '../../model/index.ts';
+import { engineKernels } from '../../wasm/index.ts';
 import { PromqlEngine } from '../engine.ts';
 import { MemoryQueryable } from '../memory-queryable.ts';
 import { LimitedQueryControl } from '../query-control.ts';
 import type { FragmentRequest, Queryable } from '../queryable.ts';
-import { evaluateFragment } from './evaluate-fragment.ts';
+import { evaluateFragment, type FragmentOptions } from './evaluate-fragment.ts';
 import { playedFragments, shareOf } from '../../../test/fixtures/promql/share.ts';
+import { loadTestModules } from '../../../test/fixtures/wasm/modules.ts';
 
 const seriesCount = 20;
 const timeMs = 1_000_000;
@@ -58,6 +60,20 @@ for (const text of ['sum(m)', 'topk(2, m)', 'bottomk by (i) (1, m)', 'topk(0, m)
     assert.equal(pausesCount, 3);
   });
 }
+
+test('fragments that take turns do not share the sums of the kernel', async (t) => {
+  const kernels = engineKernels(loadTestModules());
+  const fillRows = t.mock.method(kernels.rows, 'fillRows');
+  const requests = await Promise.all(['sum by (i) (m)', 'sum(m)', 'sum(-m)'].map(requestOf));
+  const answersWith = (options: FragmentOptions): Promise<Uint8Array[]> =>
+    Promise.all(
+      requests.map(({ encoded }) =>
+        evaluateFragment(encoded, everything, shareOf(storage()), new LimitedQueryControl(), options),
+      ),
+    );
+  assert.deepEqual(await answersWith({ kernels, pause: () => Promise.resolve() }), await answersWith({}));
+  assert.deepEqual(new Set(fillRows.mock.calls.map(({ arguments: [, , use] }) => use)), new Set(['sums', 'rows']));
+});
 
 test('start timestamps do not change aggregations for other nodes', async () => {
   const queryable = storage();

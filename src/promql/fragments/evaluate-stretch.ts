@@ -9,7 +9,7 @@ import { evaluateScalar } from '../operators/build-scalar.ts';
 import { buildVector } from '../operators/build.ts';
 import { type Evaluation, newEvaluation } from '../operators/evaluation.ts';
 import { folds } from '../operators/folds.ts';
-import type { SourcedSeries, VectorOperator } from '../operators/operator.ts';
+import { expectAll, type SourcedSeries, type VectorOperator } from '../operators/operator.ts';
 import { KSelection } from '../operators/select-k.ts';
 import type { Grid } from '../plan/grid.ts';
 import { collectSelectors } from '../plan/selectors.ts';
@@ -63,6 +63,7 @@ export async function evaluateStretch(
   const input = sourcedInput(pushable, steps, context);
   const namesTaken = series.length > 0 ? namesTakenFrom(series, input) : undefined;
   const addAll: AddAll = async (to) => {
+    expectAll(input);
     for (const index of input.series.keys()) {
       to.add(index);
       const paused = pause();
@@ -107,7 +108,7 @@ async function statesOf(
   const input = evaluation.mayHaveHistograms ? sums.takeFrom(all, aggregation, firstStep) : all;
   if (isFolding(operator)) {
     const make = (groupsCount: number) => new FoldAccumulator(folds[operator], groupsCount, stepsCount, control);
-    const folding = new Folding({ ...aggregation, operator }, input, make, stepsCount, evaluation);
+    using folding = new Folding({ ...aggregation, operator }, input, make, stepsCount, evaluation);
     await addAll(folding);
     const { groups, accumulator } = folding.finish();
     // Each state is counted before the next one is copied.

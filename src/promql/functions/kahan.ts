@@ -1,5 +1,5 @@
-// Compensated summation by Kahan, in Neumaier's form, which is also precise if a term is larger than the sum. It has Prometheus's order of
-// operations, so that sums are equal in every bit.
+// Compensated summation by Kahan, in Neumaier's form (Zeitschrift für Angewandte Mathematik und Mechanik 54, 1974), which is also precise
+// if a term is larger than the sum. It has Prometheus's order of operations, so that sums are equal in every bit.
 
 /** A sum and its rounding errors so far. The fields are public, because some algorithms scale both. */
 export class KahanSum {

@@ -5,7 +5,7 @@ import { histogramLabel } from '../histograms/index.ts';
 import { formatFloat } from '../numbers/index.ts';
 import type { AggregationNode } from '../plan/plan-node.ts';
 import { groupLabels } from './grouping.ts';
-import { type OutputSeries, Row, type VectorOperator } from './operator.ts';
+import { expectAll, type OutputSeries, Row, type VectorOperator } from './operator.ts';
 import type { Evaluation } from './evaluation.ts';
 import { FoldAccumulator } from './accumulators.ts';
 import { folds } from './folds.ts';
@@ -39,6 +39,7 @@ export function countValues(
   };
   const row = new Row(stepsCount);
   const { values, presence } = row;
+  expectAll(input);
   for (const [index, { labels }] of input.series.entries()) {
     input.read(index, row);
     for (const [step, histogram] of row.histograms?.entries() ?? []) {

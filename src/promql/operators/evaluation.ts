@@ -4,8 +4,8 @@ import { Explanation } from '../explanation.ts';
 import type { GrowthKernel } from '../histograms/index.ts';
 import type { QueryControl } from '../queryable.ts';
 import type { QueryStats } from '../result.ts';
-import type { RowKernel } from './kernel-rows.ts';
 import { LoadedSeries } from './loaded-series.ts';
+import type { RowKernel } from './row-kernel.ts';
 
 /** They make some functions faster, with the same results. */
 export interface EngineKernels {

@@ -2,6 +2,7 @@
 // accumulators.ts assigns slots to groups and steps. Values must be added in the order of the input, which is Prometheus's order, so that
 // sums are rounded in the same way.
 import { TimbalaError } from '../../base/index.ts';
+import { KahanSum } from '../functions/index.ts';
 import type { Row } from './operator.ts';
 
 /** Many slots, in flat columns. The methods work on the steps from `first` to before `end`. The slot of a step is `base + step`. */
@@ -32,37 +33,27 @@ export const folds = {
   stddev: { slotBytes: 20, makeSlots: (count): Slots => new VarianceSlots(count, true) },
 } as const satisfies Record<string, Fold>;
 
-/**
- * Neumaier's compensated sum (Zeitschrift für Angewandte Mathematik und Mechanik 54, 1974), in Prometheus's order. It begins at −0, so that
- * the sum of a single −0 is −0.
- */
+/** For the sums that the kernel has no room for (kernel-sums.ts). */
 class SumSlots implements Slots {
   readonly #sums: Float64Array;
   readonly #compensations: Float64Array;
 
   constructor(slotsCount: number) {
-    this.#sums = new Float64Array(slotsCount).fill(-0);
+    this.#sums = new Float64Array(slotsCount);
     this.#compensations = new Float64Array(slotsCount);
   }
 
   add(base: number, { values, presence }: Row, first: number, end: number, hasGaps: boolean): void {
-    // A look at `presence` would make the usual sum a fifth slower.
-    if (!hasGaps) return this.#addRun(base, values, first, end);
-    for (let step = first; step < end; step++) if (presence[step] === 1) this.#addRun(base, values, step, step + 1);
-  }
-
-  #addRun(base: number, values: Float64Array, first: number, end: number): void {
     const sums = this.#sums;
     const compensations = this.#compensations;
+    const slot = new KahanSum();
     for (let step = first; step < end; step++) {
-      const at = base + step;
-      const value = values[step] as number;
-      const sum = sums[at] as number;
-      const total = sum + value;
-      const error = Math.abs(sum) >= Math.abs(value) ? sum - total + value : value - total + sum;
-      // An infinite sum needs no compensation.
-      compensations[at] = total === Infinity || total === -Infinity ? 0 : (compensations[at] as number) + error;
-      sums[at] = total;
+      if (hasGaps && presence[step] === 0) continue;
+      slot.sum = sums[base + step] as number;
+      slot.compensation = compensations[base + step] as number;
+      slot.add(values[step] as number);
+      sums[base + step] = slot.sum;
+      compensations[base + step] = slot.compensation;
     }
   }
 

@@ -33,6 +33,7 @@ export function withoutHistograms(input: VectorOperator): VectorOperator {
   return {
     series: input.series,
     hasEffects: input.hasEffects,
+    expect: input.expect,
     read: (index, row) => {
       input.read(index, row);
       row.histograms = undefined;

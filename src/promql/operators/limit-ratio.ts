@@ -10,6 +10,7 @@ import { keepWhere } from './binary-combine.ts';
 export class LimitRatioOperator implements VectorOperator {
   readonly series: readonly OutputSeries[];
   readonly hasEffects: boolean;
+  readonly expect: VectorOperator['expect'];
   readonly #input: VectorOperator;
   readonly #ratios: Float64Array;
   readonly #chosen: Uint8Array;
@@ -20,6 +21,7 @@ export class LimitRatioOperator implements VectorOperator {
   constructor(input: VectorOperator, ratios: Float64Array, offset: number, evaluation: Evaluation) {
     this.series = input.series;
     this.hasEffects = input.hasEffects;
+    this.expect = input.expect;
     this.#input = input;
     this.#ratios = ratios;
     this.#chosen = new Uint8Array(ratios.length);

@@ -5,7 +5,7 @@
 import type { SampleBuffer } from '../../model/index.ts';
 import { between, sortedQuantileOf } from '../functions/index.ts';
 import type { QueryControl } from '../queryable.ts';
-import { nextFall } from './counter-rows.ts';
+import { endOfRise } from './lone-rates.ts';
 import { HighestValues } from './highest-values.ts';
 import type { RowFunction } from './row-function.ts';
 import { WorkMeter } from './work-meter.ts';
@@ -33,7 +33,7 @@ export function quantileRows(quantiles: Float64Array, control: QueryControl): Ro
       }
       work.add(end - first);
       const quantile = quantiles[step] as number;
-      if (fall <= first) fall = nextFall(values, first + 1, count);
+      if (fall <= first) fall = endOfRise(values, first + 1, count);
       row.values[step] =
         fall >= end
           ? sortedQuantileOf(quantile, values, first, end)

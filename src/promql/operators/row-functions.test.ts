@@ -3,7 +3,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
+import { loadTestModules } from '../../../test/fixtures/wasm/modules.ts';
 import { Labels, type SampleBuffer } from '../../model/index.ts';
+import { engineKernels } from '../../wasm/index.ts';
 import { rangeFunctions } from '../functions/index.ts';
 import { LimitedQueryControl } from '../query-control.ts';
 import { Grid } from '../plan/grid.ts';
@@ -34,6 +36,7 @@ const values = fc.oneof(
 );
 
 const control = new LimitedQueryControl();
+const kernels = engineKernels(loadTestModules());
 
 interface Scene {
   readonly values: readonly number[];
@@ -63,7 +66,7 @@ function rowOf(
   assert.ok(compute);
   const series: RangeFunctionOperator['series'] = [{ labels: Labels.empty, dropsName: false }];
   const key = {};
-  const evaluation = newEvaluation({ lookbackDeltaMs: 1, delayedNameRemoval: false, control });
+  const evaluation = newEvaluation({ lookbackDeltaMs: 1, delayedNameRemoval: false, control, kernels });
   const operator = new RangeFunctionOperator({
     source: {
       series,
@@ -90,7 +93,7 @@ function rowOf(
     computeMixed: undefined,
     site: evaluation.annotations.siteAt(0),
     evaluation,
-    makeRowFunction: isFast ? (ofSteps) => rowFunction(name, ofSteps, control) : undefined,
+    makeRowFunction: isFast ? (ofSteps) => rowFunction(name, ofSteps, evaluation) : undefined,
     parameters,
   });
   const row = new Row(grid.stepsCount);

@@ -1,9 +1,9 @@
 // Faster forms of some range functions. They evaluate all windows of a series together, because neighbouring windows share most of their
 // samples. Their results are equal in every bit to those of the functions in functions/. They refuse series that they cannot handle.
-import type { QueryControl } from '../queryable.ts';
+import type { Evaluation } from './evaluation.ts';
 import { extremeRows } from './extreme-rows.ts';
 import { quantileRows } from './quantile-rows.ts';
-import { counterRows } from './counter-rows.ts';
+import { loneRates } from './lone-rates.ts';
 import type { RowFunction } from './row-function.ts';
 import { sumRows } from './sum-rows.ts';
 
@@ -11,13 +11,12 @@ import { sumRows } from './sum-rows.ts';
 export function rowFunction(
   name: string,
   parameters: readonly Float64Array[],
-  control: QueryControl,
+  { control, kernels }: Evaluation,
 ): RowFunction | undefined {
   switch (name) {
     case 'rate':
-      return counterRows(true);
     case 'increase':
-      return counterRows(false);
+      return kernels && loneRates(name, kernels.rows);
     case 'min_over_time':
       return extremeRows(false, control);
     case 'max_over_time':

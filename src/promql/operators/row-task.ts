@@ -61,7 +61,7 @@ export function operatorOfTask(
     compute: present(rangeFunctions.get(name), 'the function of the task'),
     computeMixed: undefined,
     site: evaluation.annotations.siteAt(0),
-    makeRowFunction: (ofSteps) => rowFunction(name, ofSteps, evaluation.control),
+    makeRowFunction: (ofSteps) => rowFunction(name, ofSteps, evaluation),
     parameters: task.parameters.map((value) => grid.map(() => value)),
   });
 }

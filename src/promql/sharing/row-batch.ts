@@ -5,7 +5,7 @@
 // rows     {values f64 of each series and step, counts u32 of each series, presence u8 of each series and step}.
 import { utf8Text } from '../../base/index.ts';
 import { type EngineKernels, newEvaluation } from '../operators/evaluation.ts';
-import { Row } from '../operators/operator.ts';
+import { expectAll, Row } from '../operators/operator.ts';
 import { operatorOfTask, type RowTask } from '../operators/row-task.ts';
 import type { PortableList, QueryControl, SelectedSeries } from '../queryable.ts';
 import { slotBytes } from './row-board.ts';
@@ -106,6 +106,7 @@ export function computeBatch(
     new Row(task.stepsCount),
     evaluation,
   ];
+  expectAll(operator);
   for (let index = 0; index < series.length; index++) {
     stats.samplesLoadedCount = stats.samplesPeakCount = 0;
     operator.read(index, row);

@@ -16,7 +16,7 @@ export async function startReplicaRole(role: RoleContext): Promise<void> {
   const shared = new QueryMemory(role);
   serveReplicaReader(
     role.channel,
-    readerForReplica(reader, role.ports.clock, engineKernels(modules), () =>
+    readerForReplica(reader, role.ports.clock, engineKernels(modules, memory.querySumsBytesMax), () =>
       shared.forAnswer(jobPolicies.read.memory.first),
     ),
   );

@@ -8,7 +8,7 @@ import { memoryBytesMin, planMemory } from './memory-plan.ts';
 
 /** Sum of all parts of a plan, without the memory of an idle node. */
 function sumOf(plan: ReturnType<typeof planMemory>): number {
-  const ofWorker = 1.5 * plan.queryCacheBytesMax;
+  const ofWorker = 1.5 * plan.queryCacheBytesMax + plan.querySumsBytesMax;
   const ofWrites = 2 * plan.headBytesMax + (1 + plan.frontsCount) * plan.seriesCacheBytesMax + plan.pendingBytesMax;
   const writingCount = plan.writersCount === 0 ? 1 : Math.max(2, plan.writersCount);
   const ofParts = writingCount * (plan.partIndexBytesMax + plan.mergeCacheBytesMax) + plan.writersCount * 32 * mib;
