@@ -51,6 +51,8 @@ export class RowPacker {
   readonly #control: QueryControl;
   #slab = new Float64Array();
   #next = 0;
+  /** The last full row. Metrics such as `kube_pod_info` have thousands that are equal. */
+  #lastFull: PackedRow | undefined;
 
   constructor(control: QueryControl) {
     this.#control = control;
@@ -59,6 +61,7 @@ export class RowPacker {
   pack(row: Row): PackedRow {
     const count = row.presentCount;
     if (row.histograms || 8 * count > slabValuesMax) return pack(row, this.#control);
+    if (row.isFull && this.#lastFull && hasValues(row, this.#lastFull.values)) return this.#lastFull;
     if (this.#next + count > this.#slab.length) {
       const length = Math.min(slabValuesMax, 2 * this.#slab.length + count);
       this.#control.addBytes(8 * length);
@@ -68,8 +71,15 @@ export class RowPacker {
     const runs = floatRunsOf(row);
     this.#control.addBytes(runsBytes(runs));
     const values = this.#slab.subarray(this.#next, (this.#next += count));
-    return { runs, values: gather(runs, row.values, values), histograms: undefined };
+    const packed = { runs, values: gather(runs, row.values, values), histograms: undefined };
+    if (row.isFull) this.#lastFull = packed;
+    return packed;
   }
+}
+
+function hasValues({ values }: Row, others: Float64Array): boolean {
+  for (let step = 0; step < values.length; step++) if (!Object.is(values[step], others[step])) return false;
+  return values.length === others.length;
 }
 
 /** Replaces the contents of `into`. */

@@ -1,6 +1,6 @@
 // Numbers series by a subset of their labels, for grouping and matching: two series get the same number exactly if they agree in it. It
 // combines the numbers of one column after the other (model/label-columns.ts), which takes nanoseconds for a series.
-import { columnOf, columnsOf, compareUtf8, type LabelColumn, readColumn } from '../../model/index.ts';
+import { columnOf, columnsOf, commonValue, compareUtf8, type LabelColumn, readColumn } from '../../model/index.ts';
 import type { QueryControl } from '../queryable.ts';
 import type { LabelSubset } from './label-subset.ts';
 import type { OutputSeries } from './operator.ts';
@@ -37,6 +37,7 @@ export function numberSeries(subset: LabelSubset, control: QueryControl, list: L
     if (found.count === length) break;
     control.check();
     const [own, others] = [list, other].map((each) => (name === undefined ? keysOf(each) : columnOf(each, name)));
+    if (commonValue(own) !== undefined && (other.length === 0 || commonValue(others) === commonValue(own))) continue;
     if (others || (own && other.length > 0)) found = refined(found, joined(own, others, list.length, length));
     else if (own) found = refined(found, own.numbers);
   }
@@ -64,7 +65,7 @@ function joined(own: LabelColumn | undefined, others: LabelColumn | undefined, f
 export function refined({ numbers: before }: Numbering, further: Int32Array): Numbering {
   const numbers = new Int32Array(before.length);
   /** By hash: the first series with a pair of numbers, plus one. It is at most half full. */
-  let table: Int32Array = new Int32Array(1024);
+  const table = new Int32Array(2 ** (33 - Math.clz32(numbers.length)));
   let count = 0;
   for (let index = 0; index < numbers.length; index++) {
     if (index > 0 && before[index] === before[index - 1] && further[index] === further[index - 1]) {
@@ -74,9 +75,7 @@ export function refined({ numbers: before }: Numbering, further: Int32Array): Nu
     const slot = slotOf(table, before, further, index);
     const first = (table[slot] as number) - 1;
     numbers[index] = first < 0 ? count++ : (numbers[first] as number);
-    if (first >= 0) continue;
-    table[slot] = index + 1;
-    if (2 * count > table.length) table = enlarged(table, before, further);
+    if (first < 0) table[slot] = index + 1;
   }
   return { numbers, count };
 }
@@ -93,12 +92,6 @@ function slotOf(table: Int32Array, left: Int32Array, right: Int32Array, index: n
     const first = (table[slot] as number) - 1;
     if (first < 0 || (left[first] === a && right[first] === b)) return slot;
   }
-}
-
-function enlarged(table: Int32Array, left: Int32Array, right: Int32Array): Int32Array {
-  const larger = new Int32Array(8 * table.length);
-  for (const entry of table) if (entry > 0) larger[slotOf(larger, left, right, entry - 1)] = entry;
-  return larger;
 }
 
 /** By number, the first series that has it. */
