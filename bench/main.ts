@@ -54,7 +54,7 @@ const usage = `usage: npm run bench -- ingest|query|histograms|busy|scrape|disco
        npm run bench -- cluster|wide|cluster-growth|fill|backup|merges|rewrites|tenants|usage [options]
        npm run bench -- access [--scenario='one node|eight members|tokens|query log'] [options]
        npm run bench -- forward [--scenario='scraped|pushed'] [options]
-       npm run bench -- panels [--scenario=head|disk] [--only=timbala,victoriametrics,prometheus] [options]
+       npm run bench -- panels [--scenario='head|disk|rest|later|pair|three members|five members'] [--only=timbala,before] [options]
        npm run bench -- breadth [--scenario='large, head: series'] [--only=timbala,before] [options]
        npm run bench -- small [--scenario='one series|write'] [options]
        npm run bench -- rules [--scenario='groups|pods|optimizations'] [options]

@@ -53,7 +53,7 @@ export const withArguments = (
   }));
 
 /** Waits until the servers have stored and merged what they got, so that this does not count as the time of a query. */
-export async function untilIdle(group: readonly Started[]): Promise<void> {
+export async function untilIdle(group: readonly Pick<Started, 'server'>[]): Promise<void> {
   for (let waitedMs = 0; waitedMs < minuteMs; waitedMs += idlePollMs) {
     const meters = group.map(({ server }) => cpuMeter(server.pid));
     await sleep(idlePollMs);

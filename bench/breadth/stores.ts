@@ -6,7 +6,7 @@ import { secondMs } from '../../src/base/index.ts';
 import { postWrite, writeBody } from '../../test/fixtures/server/node.ts';
 import { serve, textType, withEnding } from '../../test/scrape/support.ts';
 import { dashboardsLayout, KubernetesSite, siteIntervalMs } from '../load/kubernetes-site.ts';
-import { load, loadedMs, scrape } from '../panels.ts';
+import { load, loadedMs, scrape, secondServerLagMs } from '../panels.ts';
 import type { Peer } from '../peer.ts';
 import { type BenchOptions, scaled } from '../run.ts';
 import { type Started, withArguments, withGroup } from '../side-by-side.ts';
@@ -16,7 +16,6 @@ import type { Survey } from './survey.ts';
 
 /** Scales of the site, for 70,000 and 10,000 series. */
 const [siteScale, pairScale] = [1 / 3, 1 / 21];
-const secondServerLagMs = 7 * secondMs;
 
 /** A Prometheus server that sends to some of the group. */
 interface Sender {
