@@ -88,16 +88,18 @@ test(
     const timesOf = async (server: ServerProcess, form?: string): Promise<Map<string, number[]>> => {
       const times = new Map<string, number[]>();
       for (const line of (await textOf(server, form)).split('\n').slice(0, -1)) {
-        const { metric, timestamps } = JSON.parse(line) as { metric: object; timestamps: number[] };
-        const key = Object.entries(metric).map(String).sort().join();
+        const parsed = JSON.parse(line) as { metric: object; values: unknown[]; timestamps: number[] };
+        // VictoriaMetrics accepts a line with stale markers, but does not export them.
+        const timestamps = parsed.timestamps.filter((_, at) => parsed.values[at] !== null);
+        const key = Object.entries(parsed.metric).map(String).sort().join();
         times.set(key, (times.get(key) ?? []).concat(timestamps));
       }
       return times;
     };
     assert.ok((await fetch(`${peer.url}/api/v1/import`, { method: 'POST', body: await textOf(node) })).ok);
     await until(async () => {
-      await fetch(`${peer.url}/internal/force_flush`);
-      return [...(await timesOf(peer)).values()].flat().length >= 360_008;
+      await fetch(`${peer.url}/internal/force_flush`, { method: 'POST' });
+      return [...(await timesOf(peer)).values()].flat().length >= 360_006;
     }, 'VictoriaMetrics shows all samples');
     const day = new Date(startMs).toISOString().slice(0, 10);
     for (const form of [
