@@ -17,8 +17,18 @@ export function maskedUrl(text: string): string {
   return withoutPassword(start) + maskedQuery(query);
 }
 
+/** With these, well-known exporters and `/federate` are told what to collect. Any other name may be that of a token. */
+const publicParameters = /^(?:module|target|format|(?:collect|exclude|name)\[\])$/;
+
+/** A `target` may be an address with a password or a token, or a database's connection string. */
+export const isPublicParameter = (name: string, value: string): boolean =>
+  name === 'match[]' || (publicParameters.test(name) && !/[@?=#]/.test(value));
+
 /** A parameter without a value may be a token itself. */
-export const maskedQuery = (query: string): string => query.replaceAll(/(?<=[?&])([^&=]*=)?[^&]+/g, `$1${hiddenText}`);
+export const maskedQuery = (query: string): string =>
+  query.replaceAll(/(?<=[?&])([^&=]*=)?[^&]+/g, (pair, start = '') =>
+    [...new URLSearchParams(pair)].some(([name, value]) => isPublicParameter(name, value)) ? pair : start + hiddenText,
+  );
 
 export const proxyUrlForm =
   'of the form http://HOST:PORT, or https://, with NAME:PASSWORD@ before the host for authentication. ' +

@@ -72,16 +72,16 @@ test('relabeling is shown as it ran on secrets, without them, and merged series 
   - job_name: probe
     scrape_interval: 1s
     honor_labels: true
-    params: {module: [hush-a]}
+    params: {module: [http_2xx], key: [hush-a]}
     static_configs:
-      - {targets: ['${address}'], labels: {__param_module: hush-b}}
+      - {targets: ['${address}'], labels: {__param_key: hush-b}}
       - {targets: ['${address}']}
-      - {targets: [unlisted], labels: {__param_module: hush-c}}
+      - {targets: [unlisted], labels: {__param_key: hush-c}}
     keep_dropped_targets: 1
     relabel_configs:
-      - {source_labels: [__param_module], target_label: __tmp_copy}
+      - {source_labels: [__param_key], target_label: __tmp_copy}
       - {source_labels: [__tmp_copy], regex: '.*-(.)', target_label: kind}
-      - {source_labels: [__param_module], regex: '.*a', action: keep}
+      - {source_labels: [__param_key], regex: '.*a', action: keep}
       - {source_labels: [__address__], target_label: via}
     metric_relabel_configs:
       - {regex: id, action: labeldrop}
@@ -101,6 +101,7 @@ timbala: {limits: {drop: [noise]}}
     return text;
   };
   await page.getByText('1 of 1 up').waitFor();
+  await page.getByText('/metrics?key=<secret>&module=http_2xx').waitFor();
   await page.getByText('2 dropped targets').click();
   await page.getByRole('note').getByText('1 of 2 are listed').waitFor();
   assert.match(await stepsIn('Dropped targets of probe'), /kind="<secret>".*This step drops the target/s);
