@@ -6,6 +6,7 @@ import { type ClientPorts, JobClient, StatusError } from '../targets/client/inde
 import type { SnappyKernel } from '../wasm/index.ts';
 import { reasonsHeader, skippedHeader, skippedIn } from '../wire/index.ts';
 import type { WriteResponse } from './decision.ts';
+import { sentenceOf } from './own-words.ts';
 import type { ForwardEntry } from './settings/index.ts';
 
 const retryAfterMsMax = 5 * minuteMs;
@@ -30,7 +31,7 @@ export const isAccepted = ({ status }: WriteResponse): boolean => status >= 200 
 export const failureOf = ({ reason, text }: EndpointResponse): ReceiverFailure => ({ reason, response: text });
 
 export const receiverText = ({ reason, response }: ReceiverFailure): string =>
-  response ? `${reason} (${JSON.stringify(response)})` : reason;
+  response ? `${reason} ("${sentenceOf(response)}")` : reason;
 
 export type EndpointPorts = ClientPorts & { readonly snappy: SnappyKernel };
 
