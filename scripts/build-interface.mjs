@@ -45,7 +45,7 @@ function isStale() {
   return inputs.some((file) => statSync(file, { throwIfNoEntry: false })?.mtimeMs > builtMs);
 }
 
-const isLoadedLater = (path) => /^pages.(?!query\W)|\b(?:heatmap|way)\.css$/.test(path);
+const isLoadedLater = (path) => /^pages.(?!query\W)|\b(?:heatmap|steps|way)\.css$/.test(path);
 
 /** A sheet of the styles whose paths below ui/ are wanted. Those of the frame come first. */
 function styleSource(isWanted) {

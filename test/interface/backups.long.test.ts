@@ -46,5 +46,10 @@ test('the page Storage shows a failed backup, then the last one and the next', a
   await shown(/^The last backup, .* is damaged/);
   await site.page.getByText('Last backup', { exact: true }).scrollIntoViewIfNeeded();
   await site.takeScreenshots('backup-damaged');
+  for (const path of ['storage', 'status']) {
+    await site.page.goto(`${node.url}/${path}`);
+    await site.page.locator('.notice code', { hasText: /^timbala backup$/ }).waitFor();
+    assert.doesNotMatch(await site.page.getByRole('main').innerText(), /`/);
+  }
   await site.close();
 });

@@ -122,10 +122,12 @@ test('a graph tells close values apart, and hides no line of the next query', as
 });
 
 test('an empty result says why, and Metrics offers a longer range', async (t) => {
-  const site = await open(t, queryPath('brief', '&g0.range_input=1y'));
+  const site = await open(t, queryPath('brief', '&g0.range_input=1y&g0.plain=1'));
   if (!site) return;
   const { page } = site;
   await page.getByText('they lie between two steps').waitFor();
+  await button(page, 'Run this instead').click();
+  await page.locator('.legend li', { hasText: 'brief' }).waitFor();
   await page.goto(node.url + queryPath('ended'));
   await page.getByText('has series, but not in this time range').waitFor();
   await run(page, 'load > 100');

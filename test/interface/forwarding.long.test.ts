@@ -37,3 +37,25 @@ test('Status counts the samples that each entry leaves out, and names the key th
   await site.takeScreenshots('forwarding');
   await site.close();
 });
+
+test("Status has the receiver's sentence for a wrong token, and on a phone how long the queue would last", async (t) => {
+  const browser = await openBrowser();
+  if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
+  t.after(() => browser.close());
+  const refusal = JSON.stringify({ status: 'error', errorType: 'unauthorized', error: 'the token "edge" is unknown' });
+  const url = `http://${await serve(t, (request, response) => request.resume().on('end', () => response.writeHead(401).end(refusal)))}`;
+  const config = JSON.stringify(forwarding({ hub: { url, pushed: true } }));
+  const node = await startTimbala({ directory: scratchFolder(), config });
+  t.after(() => node.kill());
+  await postWrite(node.url, writeBody([oneSample({ __name__: 'kept' }, Date.now(), 1)]));
+  const site = await WatchedPage.open(browser, `${node.url}/status`, { viewport: { width: 390, height: 800 } });
+  const { page } = site;
+  await page.getByText('("the token "edge" is unknown")').waitFor({ timeout: 120_000 });
+  const table = page.getByRole('table', { name: 'Forwarding', exact: true });
+  await table.getByText(/^Queue holds: /).waitFor();
+  await site.takeScreenshot('forwarding-phone');
+  await page.getByRole('button', { name: 'All columns' }).first().click();
+  await table.getByRole('columnheader', { name: 'Rejected' }).waitFor();
+  await site.takeScreenshots('forwarding-refused');
+  await site.close();
+});

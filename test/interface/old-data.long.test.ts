@@ -38,6 +38,10 @@ test('Targets says how old its data is while the node does not respond, and then
     .first()
     .waitFor();
   assert.match(await age.innerText(), /It shows data from 20\d\d-.*, [1-5]\ds ago\./);
+  // The table of the job has given up by then too.
+  await page.waitForEvent('requestfailed', (request) => request.url().includes('/api/v1/targets'));
+  await page.getByRole('table', { name: 'Targets of shop' }).getByText(address).first().waitFor();
+  assert.equal(await page.getByRole('main').getByRole('alert').count(), 1);
   await site.takeScreenshots('old-data');
   list(address, await freeAddress());
   process.kill(node.pid, 'SIGCONT');

@@ -8,11 +8,11 @@ import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
 import type { WriteSeries } from '../../src/wire/index.ts';
 import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
+import { utcText } from './graph-page.ts';
 import { openBrowser, WatchedPage } from './watched-page.ts';
 
 const directory = temporaryDirectory('results');
 const endMs = Math.floor(Date.now() / hourMs) * hourMs - 24 * hourMs;
-const utcText = (timeMs: number): string => new Date(timeMs).toISOString().slice(0, 19).replace('T', ' ');
 let browser: Browser | undefined;
 let node: ServerProcess;
 
@@ -85,6 +85,7 @@ test('the legend is sorted by size, has four figures, and says when a series has
   await page.getByText(/3 series with a step of 1m, took [\d.]+ m?s/).waitFor();
   // A selector finds a sample for five minutes.
   const batch = `900 900 900 900 {queue="batch"} ended ${utcText(endMs - 3 * hourMs + 34 * minuteMs)}`;
+  await page.locator('.legend li', { hasText: 'ended' }).waitFor();
   assert.deepEqual(await rows(), ['240 240 420 600 {queue="mail"}', '20 0 10 20 {queue="audit"}', batch]);
   await page
     .locator('.legend-head')

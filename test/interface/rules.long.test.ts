@@ -57,6 +57,24 @@ test('the page Rules shows alerts and errors, and what an alert would have done 
   await page.getByRole('button', { name: '1 pending' }).click();
   assert.deepEqual(await page.locator('summary bdi').allTextContents(), ['DiskFilling']);
 
+  // No rule can be made to hang for minutes, so the node's response is set back.
+  assert.equal(await page.getByText(/values are old|^as of/).count(), 0);
+  await page.route('**/api/v1/rules*', async (route) => {
+    const lastEvaluation = `"lastEvaluation":"${new Date(Date.now() - 5 * minuteMs).toISOString()}"`;
+    const response = await route.fetch();
+    await route.fulfill({
+      response,
+      body: (await response.text()).replaceAll(/"lastEvaluation":"[^"]*"/g, lastEvaluation),
+    });
+  });
+  await page.getByRole('navigation').getByRole('link', { name: 'Alerts' }).click();
+  await page.getByText('The group disks was last evaluated 5 minutes ago').waitFor();
+  await page.locator('summary', { hasText: /DiskFull.*firing.*as of 5 minutes ago/ }).waitFor();
+  await page.getByRole('button', { name: 'Show graph' }).first().click();
+  await page.getByText('This is PromQL’s plain result').waitFor();
+  await site.takeScreenshots('alerts-overdue', page.getByRole('main'));
+  await page.unrouteAll({ behavior: 'wait' });
+
   await page.getByRole('navigation').getByRole('link', { name: 'Activity' }).click();
   const slowest = await page.getByRole('table', { name: 'Slowest queries' }).innerText();
   assert.match(slowest, /disk_used > 0.9/);

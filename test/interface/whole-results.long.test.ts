@@ -9,10 +9,12 @@ import { eventually } from '../scrape/support.ts';
 import type { ServerProcess } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
 import { histogramOf, write } from '../view/targets.ts';
+import { button, utcText } from './graph-page.ts';
 import { openBrowser, WatchedPage } from './watched-page.ts';
 
 const scratch = new Scratch();
 const nowMs = Date.now();
+const midnightMs = nowMs - (nowMs % dayMs);
 let browser: Browser | undefined;
 let node: ServerProcess;
 
@@ -35,6 +37,7 @@ before(async () => {
   await write(node.url, [
     { ...series(['level'], timesUntil(nowMs, 3000, minuteMs), (index) => (index < 2999 ? 10 : 99)), exemplars },
     series(['daily', 'city', 'Zürich'], timesUntil(nowMs - hourMs, 20, dayMs), (index) => index),
+    series(['midnight'], [midnightMs - dayMs, midnightMs]),
     series(['lone'], [nowMs - 3 * dayMs]),
     series(['dense'], [...timesUntil(nowMs - 2 * dayMs, 200_000, 100), nowMs]),
     series(['statsd_hits', '__temporality__', 'delta'], lastHour, () => 180),
@@ -66,7 +69,6 @@ async function open(t: TestContext, path: string, options?: BrowserContextOption
   return WatchedPage.open(browser, node.url + path, options);
 }
 
-const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
 const parameterOf = (page: Page, name: string) => new URL(page.url()).searchParams.get(name);
 const legendRow = (page: Page, text: RegExp) => page.locator('.legend li', { hasText: text });
 
@@ -158,6 +160,47 @@ test('Raw samples reads the whole range, or says that it has read one day', asyn
   await site.takeScreenshots('raw-last-day');
   assert.equal((await site.save('CSV')).name, 'query-partial.csv');
   assert.match(JSON.parse(await site.download('JSON'))[0].warnings[0], /only its last day/);
+  await site.close();
+});
+
+test('Raw samples from one midnight until the next has the first sample of the day', async (t) => {
+  const site = await open(
+    t,
+    queryPath(['midnight'], { tab: 'raw', range_input: '1d', end_input: utcText(midnightMs) }),
+  );
+  if (!site) return;
+  await site.page.getByText('2 samples', { exact: true }).waitFor();
+  await site.close();
+});
+
+test('both downloads have the series that are shown, and the page says so', async (t) => {
+  const site = await open(t, queryPath(['load']));
+  if (!site) return;
+  const { page } = site;
+  await legendRow(page, /"h7"/).click();
+  for (const tab of ['graph', 'table', 'raw']) {
+    if (tab !== 'graph') await page.goto(node.url + queryPath(['load{host=~"h."}'], { tab, filter: 'h7' }));
+    await page.getByText('Save the 1 series shown as').waitFor();
+    const csv = await site.save('CSV');
+    const json = await site.save('JSON');
+    assert.deepEqual([csv.name, json.name], ['query-partial.csv', 'query-partial.json']);
+    for (const { text } of [csv, json]) assert.deepEqual([...new Set(text.match(/\bh\d+/g))], ['h7'], tab);
+    assert.equal(csv.text.trim().split('\n').length - 1, json.text.match(/"7"\]/g)?.length, tab);
+    await site.takeScreenshots(`download-${tab}`);
+  }
+  await site.close();
+});
+
+test('the editor underlines a mistake, and an empty one leaves no graph', async (t) => {
+  const site = await open(t, queryPath(['load']));
+  if (!site) return;
+  const { page } = site;
+  await page.locator('.graph').waitFor();
+  await page.locator('.cm-content').fill('rate(load)');
+  await page.locator('.cm-lintRange-error').waitFor();
+  await run(page, '');
+  await page.getByText('Enter an expression, and run it.').waitFor();
+  assert.equal(await page.locator('.graph').count(), 0);
   await site.close();
 });
 

@@ -17,6 +17,8 @@ export interface HistoryShape {
   readonly intervalMs: number;
   /** With samples, from the start of each window. Undefined: all. */
   readonly daysCount?: number;
+  /** The sample of one series that is next to this time has this value. */
+  readonly peak?: { readonly series: number; readonly timeMs: number; readonly value: number };
 }
 
 const targetsCount = 10;
@@ -67,6 +69,9 @@ export function writeHistory(directory: string, shape: HistoryShape): PartSummar
       const labels = Labels.of({ __name__: `history_${metric}`, instance: `host-${series % targetsCount}` });
       const labelBytes = encodeLabels(labels);
       putSeries(series, window.startMs, shape.intervalMs, samples);
+      // A time outside of the window gives an index that the array ignores.
+      if (series === shape.peak?.series)
+        samples.values[Math.round((shape.peak.timeMs - window.startMs) / shape.intervalMs)] = shape.peak.value;
       writer.add({ labelBytes, fingerprint: kernel.fingerprint(labelBytes).slice(), samples });
     }
     return writer.finish();

@@ -24,7 +24,7 @@ export const Overdue = createContext<OverdueValues | undefined>(undefined);
 const retryMs = 2_000;
 /** A query that takes long is repeated less often, so that open pages don't keep the node busy. */
 const queryRestFactor = 10;
-/** One slow response must not put off the next request for minutes. */
+/** Slow responses must not put off the next request for minutes. */
 const restMaxMs = 30_000;
 /** A refresh is overdue when it is this late, whether the node is slow or the page rests. */
 const lateMaxMs = 30_000;
@@ -33,19 +33,22 @@ const catchUpMs = 2_000;
 /** The same request would fail again. After any other failure, a page that refreshes goes on doing so. */
 const lastingFailures = ['bad_data', 'execution', 'timeout', 'forbidden'];
 
-/** The pause before the next request. Undefined: there is none. */
+/** The pause before the next request. Undefined: there is none. `tookBeforeMs`: of the request before this one. */
 export function restAfter(
   failure: ApiFailure | undefined,
   refreshMs: number | undefined,
   tookMs: number,
   factor: number,
+  tookBeforeMs: number,
 ): number | undefined {
   const type = failure?.type ?? '';
   // After a longer wait, a proxy may have given up on a heavy query, which must not run without a rest.
   if (type === 'unreachable' && tookMs < restMaxMs) return retryMs;
   const leastMs = type === 'unavailable' || type === 'unreachable' ? retryMs : refreshMs;
   if (leastMs === undefined || lastingFailures.includes(type)) return undefined;
-  return Math.max(leastMs, Math.min(factor * tookMs, restMaxMs));
+  // One slow response may come from a stall, after which the page must catch up. Only a second one shows that the request is heavy.
+  const costMs = failure ? tookMs : Math.min(tookMs, tookBeforeMs);
+  return Math.max(leastMs, Math.min(factor * costMs, restMaxMs));
 }
 
 /** Tells `Overdue` whether a component's value is out of date. */
@@ -99,6 +102,7 @@ export function useLoaded<Value>(
     const ending = new AbortController();
     const freshMs = refreshMs === undefined ? undefined : refreshMs + lateMaxMs;
     let timer: number | undefined;
+    let tookBeforeMs = 0;
     let [isDue, hasValue] = [false, false];
     const run = async (): Promise<void> => {
       isDue = false;
@@ -116,7 +120,9 @@ export function useLoaded<Value>(
         if (ending.signal.aborted) return;
         failure = error instanceof ApiFailure ? error : new ApiFailure('internal', String(error));
       }
-      const restMs = restAfter(failure, refreshMs, performance.now() - startedMs, restFactor);
+      const tookMs = performance.now() - startedMs;
+      const restMs = restAfter(failure, refreshMs, tookMs, restFactor, tookBeforeMs);
+      tookBeforeMs = failure ? 0 : tookMs;
       if (restMs !== undefined) timer = window.setTimeout(repeat, restMs);
       if (!failure) return;
       const error = restMs === undefined ? failure : new RetriedFailure(failure.type, failure.message);

@@ -74,6 +74,10 @@ export async function ask<Data>(
 /** For a page that marks a partial answer as one. */
 export const evenIfPartial = { partial_response: 'true' };
 
+/** For `askByForm`. Undefined: the tenants that the user has chosen. */
+export const tenantHeaders = (tenant: string | undefined): Record<string, string> =>
+  tenant ? { 'x-scope-orgid': tenant } : {};
+
 /** As `ask`, for queries: their text may be longer than an address. */
 export async function askByForm<Data>(
   path: string,

@@ -10,6 +10,9 @@ export interface TimeWindow {
   readonly tailS?: number;
 }
 
+/** A range of PromQL leaves out its start. With this much more it has it, as people expect of a range from midnight. */
+export const startIncludedS = 0.001;
+
 const stepsWanted = 300;
 /** What a node answers at most. */
 const stepsMax = 11_000;
@@ -49,4 +52,12 @@ export function timesOf(window: TimeWindow): number[] {
   const { startS, endS, stepS, tailS } = window;
   const steps = Array.from({ length: stepAt(window, endS) + 1 }, (_, index) => startS + index * stepS);
   return tailS === undefined ? steps : [...steps, tailS];
+}
+
+/** Widens a span to all the time that its steps stand for. A step is drawn at its end, so its peak may be a whole step earlier. */
+export function wholeSteps(window: TimeWindow, fromS: number, toS: number): readonly [fromS: number, toS: number] {
+  const timesS = timesOf(window);
+  const nearest = (timeS: number): number =>
+    timesS.findLastIndex((each, index) => timeS >= (each + (timesS[index - 1] ?? -Infinity)) / 2);
+  return [timesS[nearest(fromS) - 1] ?? window.startS - window.stepS, timesS[nearest(toS)] ?? toS];
 }

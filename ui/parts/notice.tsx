@@ -4,7 +4,7 @@ import { type ComponentChildren, type RefObject, toChildArray } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { RetriedFailure } from '../base/loaded.ts';
 import { type ApiFailure, truncatedWarning } from '../base/node-api.ts';
-import { withManualLinks } from './manual-links.tsx';
+import { withCodeAndLinks, withManualLinks } from './manual-links.tsx';
 
 interface NoticeProps {
   readonly kind: 'error' | 'warning' | 'info';
@@ -15,9 +15,11 @@ interface NoticeProps {
 export function Notice({ kind, title, children }: NoticeProps) {
   return (
     <div class={`notice notice-${kind}`} role={kind === 'error' ? 'alert' : 'status'}>
-      <strong>{withManualLinks(title)}</strong>
+      <strong>{withCodeAndLinks(title)}</strong>
       {children !== undefined && (
-        <div>{toChildArray(children).map((child) => (typeof child === 'string' ? withManualLinks(child) : child))}</div>
+        <div>
+          {toChildArray(children).map((child) => (typeof child === 'string' ? withCodeAndLinks(child) : child))}
+        </div>
       )}
     </div>
   );
@@ -110,7 +112,7 @@ export function Annotations({ warnings: given, infos }: Annotated) {
             <Notice key={title} kind={kind} title={title}>
               <ul>
                 {[...new Set(texts)].map((text) => (
-                  <li key={text}>{withManualLinks(explain(text))}</li>
+                  <li key={text}>{withCodeAndLinks(explain(text))}</li>
                 ))}
               </ul>
             </Notice>

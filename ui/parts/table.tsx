@@ -15,7 +15,7 @@ export interface Column<Row> {
   compare?(a: Row, b: Row): number;
   /** Numbers stand at the right, so that their digits do. */
   readonly isNumber?: boolean;
-  /** Left out on a phone. */
+  /** On a phone, it is shown only on request. */
   readonly isExtra?: boolean;
 }
 
@@ -30,7 +30,7 @@ interface TableProps<Row> {
   /** For one of many tables below a common search: it draws so many rows, and more on request, so that the next table is in reach. */
   readonly firstCount?: number;
   /** Gets the rows that the search has found, in the chosen order. */
-  readonly shownRows?: { current: readonly Row[] };
+  readonly onShown?: (rows: readonly Row[]) => void;
   /** Where the search is kept. By default, that is a parameter of the address which is named after `label`. */
   readonly filter?: KeptText;
   rowKey(row: Row): string | number;
@@ -44,13 +44,13 @@ interface Order {
   readonly isDescending: boolean;
 }
 
-export function Table<Row>({ label, columns, rows, firstCount, shownRows, filter, rowKey }: TableProps<Row>) {
+export function Table<Row>({ label, columns, rows, firstCount, onShown, filter, rowKey }: TableProps<Row>) {
   const inAddress = useFilterInAddress(label);
   const [typed, setSearch] = useTypedText(filter ?? inAddress);
   const isSearchable = firstCount === undefined && columns.some(({ text }) => text);
   const search = isSearchable ? typed : '';
   const { shown, order, sortBy } = useArrangement(rows, columns, search);
-  if (shownRows) shownRows.current = shown;
+  useLayoutEffect(() => onShown?.(shown), [shown]);
   const [drawnCount, end] = useGrowth(shown.length, firstCount);
   const place = useKeptFocus();
   return (
@@ -67,7 +67,7 @@ export function Table<Row>({ label, columns, rows, firstCount, shownRows, filter
           {search !== '' && ` ${shown.length.toLocaleString('en')} of ${rows.length.toLocaleString('en')}`}
         </p>
       )}
-      <div ref={place} class="table-place">
+      <TablePlace place={place} hasExtras={rows.length > 0 && columns.some(({ isExtra }) => isExtra)}>
         <table aria-label={label} aria-rowcount={rows.length + 1}>
           <thead>
             <tr>
@@ -96,8 +96,34 @@ export function Table<Row>({ label, columns, rows, firstCount, shownRows, filter
             ))}
           </tbody>
         </table>
-      </div>
+      </TablePlace>
       {end}
+    </>
+  );
+}
+
+interface TablePlaceProps {
+  /** Whether a phone leaves out some cells, which have the class `extra`. */
+  readonly hasExtras: boolean;
+  readonly place?: RefObject<HTMLDivElement | null>;
+  readonly children: ComponentChildren;
+}
+
+/** Scrolls a table that is wider than the screen, and offers the columns that a phone leaves out. */
+export function TablePlace({ hasExtras, place, children }: TablePlaceProps) {
+  const [isWhole, setIsWhole] = useState(false);
+  return (
+    <>
+      {hasExtras && (
+        <p class="narrow table-columns">
+          <button type="button" class="link" onClick={() => setIsWhole(!isWhole)}>
+            {isWhole ? 'Fewer columns' : 'All columns'}
+          </button>
+        </p>
+      )}
+      <div ref={place ?? null} class={isWhole ? 'table-place table-whole' : 'table-place'}>
+        {children}
+      </div>
     </>
   );
 }

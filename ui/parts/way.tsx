@@ -1,5 +1,6 @@
 // Where the time of a request went: what was done for it, on which node, from when to when.
 import { shortNumber } from '../base/numbers.ts';
+import { TablePlace } from './table.tsx';
 import { type Span, spanRows } from './way-rows.ts';
 
 /** For a cell whose background is a bar; shares of its width. */
@@ -10,7 +11,7 @@ export const barOf = (from: number, share: number): Record<string, string> => ({
 
 export function Way({ spans }: { readonly spans: readonly Span[] }) {
   return (
-    <div class="table-place">
+    <TablePlace hasExtras={spans.some(({ node }) => node)}>
       <table aria-label="Trace of the request">
         <tbody>
           {spanRows(spans).map(({ key, text, depth, node, from, share, durationMs }) => (
@@ -23,6 +24,6 @@ export function Way({ spans }: { readonly spans: readonly Span[] }) {
           ))}
         </tbody>
       </table>
-    </div>
+    </TablePlace>
   );
 }

@@ -1,7 +1,8 @@
 // Which alerting rules the page lists, with which of their alerts, and in which order.
-import type { ShownAlertingRule, ShownGroup } from '../../../src/api/rule-pages.ts';
+import type { ShownAlertingRule } from '../../../src/api/rule-pages.ts';
 import { hasWords, wordsOf } from '../../../src/base/word-search.ts';
 import { pairsOf } from '../../base/series.ts';
+import type { ListedGroup } from '../rules/rule-groups.tsx';
 
 /** The most urgent first. A rule may be in several: one that fails keeps its alerts. */
 export const alertStates = ['firing', 'pending', 'failing', 'inactive'] as const;
@@ -9,7 +10,7 @@ export type AlertState = (typeof alertStates)[number];
 
 export interface AlertRow {
   readonly key: string;
-  readonly group: ShownGroup;
+  readonly group: ListedGroup;
   /** It has only the alerts that match. */
   readonly rule: ShownAlertingRule;
 }
@@ -22,7 +23,7 @@ export function countIn(state: AlertState, { rule }: AlertRow): number {
   return Number(state === 'failing' ? rule.health === 'err' : rule.health === 'ok' && rule.state === 'inactive');
 }
 
-export function findRows(groups: readonly ShownGroup[], search: string): AlertRow[] {
+export function findRows(groups: readonly ListedGroup[], search: string): AlertRow[] {
   const words = wordsOf(search);
   const rows = groups.flatMap((group) =>
     group.rules.flatMap((rule, index) => {

@@ -1,11 +1,10 @@
 // What is firing now, and why: the alerting rules of the whole cluster, the most urgent first.
-import type { ShownGroup } from '../../../src/api/rule-pages.ts';
 import { visible } from '../../base/series.ts';
 import { FilterBar, useFilters } from '../../parts/filters.tsx';
 import { Fold } from '../../parts/fold.tsx';
 import { useGrowth } from '../../parts/growth.tsx';
-import { RuleGroups } from '../rules/rule-groups.tsx';
-import { RuleDetails, StateBadge } from '../rules/rule.tsx';
+import { type ListedGroup, RuleGroups } from '../rules/rule-groups.tsx';
+import { AgeBadge, RuleDetails, StateBadge } from '../rules/rule.tsx';
 import { type AlertRow, alertStates, countIn, findRows, isOfAlerts, rowsIn } from './alert-rows.ts';
 
 /** More alerts would push other firing rules out of sight, so the rules are then closed at first. */
@@ -24,13 +23,13 @@ function Summary({ row }: { readonly row: AlertRow }) {
       {states.map((state) => (
         <StateBadge key={state} condition={state} count={isOfAlerts(state) ? countIn(state, row) : 0} />
       ))}
-      {states.length === 0 && <StateBadge condition={rule.state} />}{' '}
-      <bdi class="quiet-text alerts-group">{visible(about.join(' · '))}</bdi>
+      {states.length === 0 && <StateBadge condition={rule.state} />}
+      <AgeBadge group={group} /> <bdi class="quiet-text alerts-group">{visible(about.join(' · '))}</bdi>
     </>
   );
 }
 
-function Alerts({ groups }: { readonly groups: readonly ShownGroup[] }) {
+function Alerts({ groups }: { readonly groups: readonly ListedGroup[] }) {
   const filters = useFilters('state', alertStates);
   const found = findRows(groups, filters.search);
   const rows = filters.state ? rowsIn(filters.state, found) : found;

@@ -1,9 +1,11 @@
 // Active series against their limits, and the metrics that grow fastest, each with the label that makes it grow and who sends it.
 import { useState } from 'preact/hooks';
+import { Link } from 'wouter-preact';
 import type { LimitsPage, MetricStatus, SeriesStatus } from '../../../src/api/status-pages.ts';
+import { labelParameter } from '../../base/address.ts';
 import { useLoaded } from '../../base/loaded.ts';
 import { ask } from '../../base/node-api.ts';
-import { visible } from '../../base/series.ts';
+import { nameLabel, visible } from '../../base/series.ts';
 import { Caveat } from '../../parts/caveat.tsx';
 import { FailureNotice } from '../../parts/notice.tsx';
 import { SeriesName } from '../../parts/series-name.tsx';
@@ -34,15 +36,26 @@ const countColumns: Column<SeriesStatus>[] = [
 const senderOf = ({ sender, example }: MetricStatus): string | undefined =>
   sender ? visible(`${sender.user} ${sender.address}`.trim()) : example && 'a rule';
 
+const unknown = (text: string) => <span class="quiet-text unbroken">{text}</span>;
+
 const metricColumns = (hasTenants: boolean): Column<MetricStatus>[] => [
   ...(hasTenants ? [{ ...tenantColumn, isExtra: true }] : []),
   { title: 'Metric (example series)', cell: (status) => <Grower status={status} namesTenant={hasTenants} /> },
   {
     title: 'Label',
-    cell: ({ label = '' }) => <bdi class="series-name unbroken">{visible(label)}</bdi>,
+    cell: ({ label, example }) =>
+      label === undefined ? (
+        unknown(example ? 'too few series to tell' : 'not known')
+      ) : (
+        <bdi class="series-name unbroken">{visible(label)}</bdi>
+      ),
     isExtra: true,
   },
-  { title: 'Sender', cell: (status) => <bdi class="unbroken">{senderOf(status)}</bdi>, isExtra: true },
+  {
+    title: 'Sender',
+    cell: (status) => (status.example ? <bdi class="unbroken">{senderOf(status)}</bdi> : unknown('not known')),
+    isExtra: true,
+  },
   ...countColumns,
 ];
 
@@ -59,6 +72,14 @@ function Grower({ status, namesTenant }: { readonly status: MetricStatus; readon
       {(isClosed || isFlood) && <span class="badge active-state">{isClosed ? 'at a limit' : 'cardinality spike'}</span>}
       {metric === '' && 'Many names, such as '}
       <SeriesName labels={example ?? { __name__: metric }} />
+      {!example && metric !== '' && (
+        <>
+          {' '}
+          <Link href={`/cardinality?${new URLSearchParams({ [labelParameter(nameLabel)]: metric })}`}>
+            Show its labels
+          </Link>
+        </>
+      )}
       <p class="narrow quiet-text">{causes.filter(Boolean).join(', ')}</p>
     </>
   );
@@ -95,6 +116,12 @@ export function ActiveSeries() {
           rows={shown(tenants)}
           rowKey={({ tenant }) => tenant}
         />
+      )}
+      {shown(growing).some(({ example }) => !example) && (
+        <Caveat kind="cut">
+          A node notes examples, labels and senders while new series arrive. It forgets them at a restart, and keeps
+          none for metrics that grow little.
+        </Caveat>
       )}
       {growing.length > 0 && (
         <Table

@@ -1,4 +1,5 @@
 // What a node tells of cardinality: `data` of /api/v1/cardinality (docs/status-api.md).
+import { formatDuration } from '../../base/time.ts';
 
 /** Numbers now, and in the same range of the day before. */
 interface SeriesCounts {
@@ -33,6 +34,13 @@ export interface Cardinality extends SeriesCounts {
   readonly labelsByValues: readonly LabelRow[];
   readonly pairs: readonly PairRow[];
 }
+
+/** As a range, it reaches back to before any sample. */
+export const allTimeS = 100 * 365 * 86_400;
+
+/** Continues a sentence. */
+export const withinText = (rangeS: number): string =>
+  rangeS >= allTimeS ? 'at any time' : `in the last ${formatDuration(rangeS)}`;
 
 /** Of each list. The page asks for one more, which tells it that a list goes on. */
 export const rowsMax = 50;

@@ -10,6 +10,7 @@ import { useChange } from '../../parts/change.tsx';
 import { Dialog } from '../../parts/dialog.tsx';
 import { Annotations, FailureNotice, Notice } from '../../parts/notice.tsx';
 import { SeriesName } from '../../parts/series-name.tsx';
+import { allTimeS } from './cardinality.ts';
 
 /** `data` of /api/v1/admin/tsdb/delete_series/preview (docs/api.md). */
 interface DeletePreview {
@@ -33,7 +34,7 @@ interface DeleteDialogProps {
 
 export function DeleteDialog({ selector, rangeS, onDeleted, onClose }: DeleteDialogProps) {
   const [startS] = useState(() => nodeNowMs() / 1000 - rangeS);
-  const [isAll, setIsAll] = useState(false);
+  const [isAll, setIsAll] = useState(rangeS >= allTimeS);
   const [isSure, setIsSure] = useState(false);
   const [isDone, setIsDone] = useState(false);
   const deletion = useChange({ notMade: 'Nothing was deleted', unclear: 'The samples may or may not be deleted' });
@@ -70,10 +71,12 @@ export function DeleteDialog({ selector, rangeS, onDeleted, onClose }: DeleteDia
       </p>
       <fieldset class="delete-range" disabled={deletion.isRunning}>
         <legend class="hidden-text">Which samples</legend>
-        <label>
-          <input type="radio" name="delete-range" checked={!isAll} onChange={() => choose(false)} /> Samples of the last{' '}
-          {formatDuration(rangeS)}
-        </label>
+        {rangeS < allTimeS && (
+          <label>
+            <input type="radio" name="delete-range" checked={!isAll} onChange={() => choose(false)} /> Samples of the
+            last {formatDuration(rangeS)}
+          </label>
+        )}
         <label>
           <input type="radio" name="delete-range" checked={isAll} onChange={() => choose(true)} /> All samples
         </label>

@@ -14,13 +14,13 @@ import { firstClick } from '../../parts/clicks.ts';
 import { SearchField } from '../../parts/filters.tsx';
 import { Annotations, FailureNotice } from '../../parts/notice.tsx';
 import { ActiveSeries } from './active-series.tsx';
-import { type Cardinality, changeText, rounded, rowsMax } from './cardinality.ts';
+import { allTimeS, type Cardinality, changeText, rounded, rowsMax, withinText } from './cardinality.ts';
 import { DeleteDialog } from './delete-dialog.tsx';
 import { narrowedSelector, pastedSelector } from './search.ts';
 import { LabelTable, MetricTable, PairTable } from './tables.tsx';
 import { Usage } from './usage.tsx';
 
-const rangesS = [900, 3_600, 21_600, 86_400, 604_800, 2_592_000];
+const rangesS = [900, 3_600, 21_600, 86_400, 604_800, 2_592_000, 31_536_000, allTimeS];
 const rangeDefaultS = 3_600;
 
 export default function CardinalityPage() {
@@ -56,6 +56,11 @@ export default function CardinalityPage() {
   });
   const narrow = (name: string, labelValue: string): void =>
     change({ [labelParameter(name)]: labelValue, values_of: '', find: keptSearch });
+  const searchAllTime = rangeS < allTimeS && (
+    <button type="button" class="link" onClick={() => change({ range: formatDuration(allTimeS) })}>
+      Search all time
+    </button>
+  );
   return (
     <>
       <h1>Cardinality</h1>
@@ -84,7 +89,7 @@ export default function CardinalityPage() {
           >
             {[...new Set([...rangesS, rangeS])].map((each) => (
               <option key={each} value={String(each)}>
-                last {formatDuration(each)}
+                {each === allTimeS ? 'all time' : `last ${formatDuration(each)}`}
               </option>
             ))}
           </select>
@@ -123,14 +128,15 @@ export default function CardinalityPage() {
           <Summary cardinality={value.data} />
           {value.data.seriesCount === 0 ? (
             <p class="result-empty">
-              There are no series in the last {formatDuration(rangeS)}
-              {selector === undefined ? '' : ' with these labels'}. A longer range may show some.
+              There are no series {withinText(rangeS)}
+              {selector === undefined ? '' : ' with these labels'}. {searchAllTime}
             </p>
           ) : value.words !== '' && isEmpty(value.data) ? (
             <p class="result-empty">
-              No metric, label or value in the last {formatDuration(rangeS)} contains <bdi>{quoted(value.words)}</bdi>.
+              No metric, label or value {withinText(rangeS)} contains <bdi>{quoted(value.words)}</bdi>.
               {value.data.sampledShare < 1 &&
-                ' A rare value may be missing from the counted series: search for label="value".'}
+                ' A rare value may be missing from the counted series: search for label="value".'}{' '}
+              {searchAllTime}
             </p>
           ) : (
             <div class="cardinality-tables">

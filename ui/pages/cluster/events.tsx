@@ -2,7 +2,7 @@
 import { roughSpan } from '../../base/spans.ts';
 import { isAdmin } from '../../base/user.ts';
 import type { ShownEvent } from '../../../src/api/status-pages.ts';
-import { withManualLinks } from '../../parts/manual-links.tsx';
+import { withCodeAndLinks } from '../../parts/manual-links.tsx';
 import type { Farewell } from './farewell.tsx';
 
 interface EventsProps {
@@ -17,8 +17,10 @@ export function Events({ events, onFarewell }: EventsProps) {
         const { node } = event;
         return (
           <article key={`${event.node} ${event.what.replaceAll(/\d+/g, '')}`} class={`notice notice-${event.level}`}>
-            <strong>{event.what}</strong>
-            {(event.risk || event.doing) && <p>{[event.risk, event.doing].filter(Boolean).join(' ')}</p>}
+            <strong>{withCodeAndLinks(event.what)}</strong>
+            {(event.risk || event.doing) && (
+              <p>{withCodeAndLinks([event.risk, event.doing].filter(Boolean).join(' '))}</p>
+            )}
             {event.progress !== undefined && (
               <p class="cluster-progress">
                 <progress aria-label={event.what} max={1} value={event.progress} />
@@ -28,7 +30,7 @@ export function Events({ events, onFarewell }: EventsProps) {
             )}
             {event.remedy && (
               <p class="cluster-remedy">
-                {withManualLinks(event.remedy)}{' '}
+                {withCodeAndLinks(event.remedy)}{' '}
                 {event.advisesRemoval && node && isAdmin() && (
                   <button type="button" onClick={() => onFarewell({ kind: 'remove', node })}>
                     Remove …

@@ -6,16 +6,21 @@ import { useLoaded } from '../../base/loaded.ts';
 import { metadataOf } from '../../base/metric-names.ts';
 import { ask, nodeNowMs } from '../../base/node-api.ts';
 import { type Labels, nameLabel, previewLabel, selectorOf, visible } from '../../base/series.ts';
+import { stepFor } from '../../base/time-window.ts';
 import { formatDuration, parseDuration } from '../../base/time.ts';
 import { Caveat } from '../../parts/caveat.tsx';
 import { Annotations, FailureNotice } from '../../parts/notice.tsx';
 import { QueryGraph } from '../../parts/results/query-graph.tsx';
-import { writeAddress } from '../query/address.ts';
+import { emptyPanel, writeAddress } from '../query/address.ts';
 import { ShortText } from '../../parts/series-name.tsx';
+import Steps from '../../parts/steps/index.tsx';
+import { MissesNotice } from '../../parts/steps/misses-notice.tsx';
 import { type LabelSummary, summarizeLabels } from './label-values.ts';
+import { useSparseInterval } from './sparse-interval.ts';
 import { linesMax, type Suited, suitedQueries } from './suited-queries.ts';
 
-const rangesS = [900, 3_600, 21_600, 86_400, 604_800, 2_592_000, 31_536_000];
+const rangeMaxS = 315_360_000;
+const rangesS = [900, 3_600, 21_600, 86_400, 604_800, 2_592_000, 31_536_000, rangeMaxS];
 const rangeDefaultS = 3_600;
 /** Labels are counted of this many series. */
 const seriesMax = 10_000;
@@ -42,15 +47,20 @@ export function MetricPage({ name }: { readonly name: string }) {
       warnings,
     };
   });
+  const [, navigate] = useLocation();
+  const open = (expressions: readonly string[]): void =>
+    navigate(`/query?${writeAddress({ ...emptyPanel, expressions, rangeS })}`);
   const toggleFilter = (label: string, labelValue: string): void =>
     change({ [labelParameter(label)]: filters[label] === labelValue ? '' : labelValue });
   const valuesOf = (label: string) => value?.labels.find((each) => each.name === label)?.values ?? [];
   // Until the series are known, the name decides.
   const hasBounds = !value?.seriesCount || valuesOf('le').length > 0;
   const hasDeltas = valuesOf('__temporality__').some(([temporality]) => temporality === 'delta');
-  const facts = { name, metadata, hasBounds, hasDeltas, seriesCount: value?.seriesCount ?? 0, splitBy };
-  const suited = suitedQueries({ ...facts, filters });
-  const preview = suitedQueries({ ...facts, filters: previewFilters });
+  const seriesCount = value?.seriesCount ?? 0;
+  const facts = { name, metadata, hasBounds, hasDeltas, seriesCount, filters, splitBy, stepS: stepFor(rangeS) };
+  const { intervalS, isPending } = useSparseInterval(selector, rangeS, facts);
+  const suited = suitedQueries({ ...facts, intervalS });
+  const preview = suitedQueries({ ...facts, intervalS, filters: previewFilters });
   return (
     <>
       <p>
@@ -74,6 +84,7 @@ export function MetricPage({ name }: { readonly name: string }) {
         labels={value?.labels ?? []}
         splitBy={splitBy}
         onSplit={(label) => change({ split_by: label })}
+        onOpen={() => open(suited.expressions)}
       />
       {valuesOf(splitBy).length > linesMax && (
         <Caveat kind="cut">At each step, the graph has only the {linesMax} largest values.</Caveat>
@@ -85,12 +96,17 @@ export function MetricPage({ name }: { readonly name: string }) {
           rangeS={rangeS}
           unit={suited.unit}
           refreshMs={refreshMs}
-          empty="No step of this graph has a value. A shorter range has smaller steps, and a rate needs two samples."
+          Steps={Steps}
+          isPlain={address.get('plain') === '1'}
+          onPlain={(isPlain) => change({ plain: isPlain ? '1' : '' })}
+          notice={(run) => run.frame.isPlain && <MissesNotice run={run} onRun={open} />}
+          empty={isPending ? 'Loading …' : 'No step of this graph has a value. A rate needs two samples.'}
         />
       )}
       {value?.seriesCount === 0 && (
         <p class="result-empty">
-          There are no series in the last {formatDuration(rangeS)}. A longer range may show some.
+          There are no series in the last {formatDuration(rangeS)}.
+          {rangeS < rangeMaxS && ' A longer range may show some.'}
         </p>
       )}
       {value && (
@@ -118,14 +134,10 @@ interface GraphHeadProps {
   readonly labels: readonly LabelSummary[];
   readonly splitBy: string;
   readonly onSplit: (label: string) => void;
+  readonly onOpen: () => void;
 }
 
-function GraphHead({ suited, rangeS, onRange, labels, splitBy, onSplit }: GraphHeadProps) {
-  const [, navigate] = useLocation();
-  const open = (): void => {
-    const state = { expressions: suited.expressions, view: 'graph', rangeS, endMs: undefined, stepS: undefined };
-    navigate(`/query?${writeAddress(state)}`);
-  };
+function GraphHead({ suited, rangeS, onRange, labels, splitBy, onSplit, onOpen }: GraphHeadProps) {
   return (
     <div class="toolbar">
       <h2>{suited.title}</h2>
@@ -154,7 +166,7 @@ function GraphHead({ suited, rangeS, onRange, labels, splitBy, onSplit }: GraphH
             </option>
           ))}
         </select>
-        <button type="button" onClick={open}>
+        <button type="button" onClick={onOpen}>
           Open in Query
         </button>
       </div>

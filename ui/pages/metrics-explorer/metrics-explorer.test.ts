@@ -4,7 +4,15 @@ import { parseExpression } from '../../../src/promql/parse/index.ts';
 import { summarizeLabels } from './label-values.ts';
 import { suitedQueries } from './suited-queries.ts';
 
-const facts = { metadata: undefined, seriesCount: 3, hasBounds: true, hasDeltas: false, filters: {}, splitBy: '' };
+const facts = {
+  metadata: undefined,
+  seriesCount: 3,
+  hasBounds: true,
+  hasDeltas: false,
+  filters: {},
+  splitBy: '',
+  stepS: 15,
+};
 const typed = (type: string) => ({ type, unit: '', help: '' });
 
 test('each type of metric has its graph, in PromQL that the node reads', () => {
@@ -22,6 +30,11 @@ test('each type of metric has its graph, in PromQL that the node reads', () => {
     [{ name: 'a_bucket', filters: { le: '0.5' } }, 'rate(a_bucket{le="0.5"}[5m])'],
     [{ name: 'a', seriesCount: 1_000 }, 'max (a)'],
     [{ name: 'a_total', seriesCount: 1_000 }, 'sum (rate(a_total[5m]))'],
+    [{ name: 'a_total', stepS: 172_800 }, 'rate(a_total[2d])'],
+    [{ name: 'a_total', intervalS: 3_600 }, 'rate(a_total[3h])'],
+    [{ name: 'a_bucket', stepS: 3_600 }, 'histogram_quantile(0.5, sum by (le) (rate(a_bucket[1h])))'],
+    [{ name: 'a', seriesCount: 1_000, stepS: 3_600 }, 'max (max_over_time(a[1h]))'],
+    [{ name: 'a', splitBy: 'b', stepS: 3_600 }, 'topk(12, avg by (b) (avg_over_time(a[1h])))'],
     [
       { name: 'a.b', filters: { 'c.d': '"' }, splitBy: 'e.f' },
       String.raw`topk(12, avg by ("e.f") ({"a.b", "c.d"="\""}))`,

@@ -13,6 +13,8 @@ export interface QueryState {
   readonly stepS: number | undefined;
   readonly isStacked?: boolean;
   readonly showsExemplars?: boolean;
+  /** True: a graph has PromQL's result also for a plain selector. */
+  readonly isPlain?: boolean;
   /** The search in the rows of a table. */
   readonly filter?: string;
 }
@@ -40,6 +42,7 @@ function panelOf(get: (name: string) => string): QueryState {
     stepS: parseDuration(isFixedStep ? get('res_step') : get('step_input')),
     ...((get('display_mode') === 'stacked' || get('stacked') === '1') && { isStacked: true }),
     ...(get('show_exemplars') === '1' && { showsExemplars: true }),
+    ...(get('plain') === '1' && { isPlain: true }),
     ...(get('filter') !== '' && { filter: get('filter') }),
   };
 }
@@ -59,7 +62,7 @@ export function readAddress(parameters: URLSearchParams): QueryState[] {
 export function writeAddress(...panels: readonly QueryState[]): string {
   const parameters = new URLSearchParams();
   let count = 0;
-  for (const { expressions, view, rangeS, endMs, stepS, isStacked, showsExemplars, filter } of panels) {
+  for (const { expressions, view, rangeS, endMs, stepS, isStacked, showsExemplars, isPlain, filter } of panels) {
     for (const [index, expression] of (expressions.length > 0 ? expressions : ['']).entries()) {
       const prefix = `g${count++}.`;
       const set = (name: string, value: string): void => parameters.set(prefix + name, value);
@@ -70,6 +73,7 @@ export function writeAddress(...panels: readonly QueryState[]): string {
       if (stepS !== undefined) set('step_input', String(stepS));
       if (isStacked) set('display_mode', 'stacked');
       if (showsExemplars) set('show_exemplars', '1');
+      if (isPlain) set('plain', '1');
       if (filter) set('filter', filter);
       if (index > 0) set('overlay', '1');
     }

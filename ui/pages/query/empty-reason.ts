@@ -4,11 +4,10 @@ import { ask, askByForm } from '../../base/node-api.ts';
 import { nameLabel, type QueryData, selectorOf, seriesOf } from '../../base/series.ts';
 import type { TimeWindow } from '../../base/time-window.ts';
 import { type Selection, shiftOf, type Written } from '../../parts/editor/selectors.ts';
+import { lookBackS } from '../../parts/results/plain-selector.ts';
 
 const meantMax = 3;
 const valuesMax = 10_000;
-/** A selector finds a sample for so long. */
-const lookBackS = 300;
 
 export interface Misspelling {
   readonly kind: 'metric' | 'label' | 'value';

@@ -9,6 +9,7 @@ import { FailureNotice } from '../../parts/notice.tsx';
 import { windowFor } from '../../parts/results/range-run.ts';
 import { badgeOf, failureIn } from '../../parts/results/runs.ts';
 import { SeriesName } from '../../parts/series-name.tsx';
+import { TablePlace } from '../../parts/table.tsx';
 import { type WaitSeconds, waitedText } from '../../parts/waits.ts';
 import { barOf, Way } from '../../parts/way.tsx';
 import type { Span } from '../../parts/way-rows.ts';
@@ -96,7 +97,7 @@ function Explanation({ explained }: { readonly explained: Explained }) {
       {rows.length === 0 ? (
         <p class="result-empty">This expression reads no series.</p>
       ) : (
-        <div class="table-place">
+        <TablePlace hasExtras>
           <table aria-label="Parts of the expression">
             <thead>
               <tr>
@@ -144,7 +145,7 @@ function Explanation({ explained }: { readonly explained: Explained }) {
               ))}
             </tbody>
           </table>
-        </div>
+        </TablePlace>
       )}
       <Reads reads={reads} />
       {spans.length > 0 && (

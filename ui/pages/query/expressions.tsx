@@ -9,11 +9,17 @@ import { commentsOf } from '../../parts/editor/selectors.ts';
 import { badgeOf } from '../../parts/results/runs.ts';
 import { type Draft, recent, remember, replacedDrafts, textsOf, withDraft } from './drafts.ts';
 
-/** Its code is loaded with the first key. If that fails, typing goes on without it. */
+/** The code of these two is loaded with the first key. If that fails, typing goes on without them. */
 const complete: CompletionSource = (context) =>
   import('../../loaded-later.ts').then(
     (later) => later.complete(context),
     () => null,
+  );
+
+const loadLint = () =>
+  import('../../loaded-later.ts').then(
+    (later) => later.lint,
+    () => [],
   );
 
 interface ExpressionsProps {
@@ -54,6 +60,7 @@ export function Expressions({ drafts, onChange, onRun, onRemove, children }: Exp
               label={`PromQL expression ${badge ?? ''}`.trim()}
               initialText={text}
               complete={complete}
+              loadLint={loadLint}
               onChange={(written) => onChange(drafts.map((each) => (each.id === id ? { id, text: written } : each)))}
               onRun={onRun}
             />

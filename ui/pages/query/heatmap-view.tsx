@@ -1,4 +1,5 @@
 // Histograms over time, as heatmaps.
+import { useContext } from 'preact/hooks';
 import { unitOf } from '../../base/numbers.ts';
 import { timesOf } from '../../base/time-window.ts';
 import { formatDuration } from '../../base/time.ts';
@@ -9,8 +10,9 @@ import { Notice } from '../../parts/notice.tsx';
 import { useRangeRun } from '../../parts/results/range-run.ts';
 import { countOf, Result } from '../../parts/results/result.tsx';
 import { samplesOf, seriesCount } from '../../parts/results/runs.ts';
+import { MissesNotice } from '../../parts/steps/misses-notice.tsx';
 import { NothingFound } from './nothing-found.tsx';
-import type { ViewProps } from './view-props.ts';
+import { PanelChange, type ViewProps } from './view-props.ts';
 
 const seriesMax = 10_000;
 
@@ -18,7 +20,8 @@ const seriesMax = 10_000;
 const unitWithin = (expression: string) => unitOf(metricsOf(expression)[0] ?? '');
 
 export default function HeatmapView({ state, runsCount, refreshMs, onZoom }: ViewProps) {
-  const loaded = useRangeRun({ ...state, runsCount, refreshMs }, seriesMax);
+  const change = useContext(PanelChange);
+  const loaded = useRangeRun({ ...state, runsCount, refreshMs, isPlain: true }, seriesMax);
   return (
     <Result
       loaded={loaded}
@@ -26,6 +29,7 @@ export default function HeatmapView({ state, runsCount, refreshMs, onZoom }: Vie
       detail={({ frame }) => `with a step of ${formatDuration(frame.stepS)}`}
       empty={<NothingFound state={state} />}
       whyEmpty={(only) => <NothingFound state={state} only={only} />}
+      notice={(run) => <MissesNotice run={run} onRun={(expressions) => change({ expressions })} />}
       samplesOf={samplesOf}
     >
       {({ frame, outcomes }) =>

@@ -17,7 +17,7 @@ const selectorsMax = 8;
 const advice = {
   never: 'matches no stored series, at any time. Try fewer matchers.',
   'other-time': 'has series, but not in this time range. Try a longer range, or another end.',
-  'between-steps': 'has samples in this range, but they lie between two steps. Try a shorter range, or a smaller step.',
+  'between-steps': 'has samples in this range, but they lie between two steps.',
 } as const;
 const allMatch =
   'The selectors have series, but the rest of the expression leaves none. Explain shows where they are lost.';

@@ -36,7 +36,7 @@ export function Panel({ state, isExample, runsCount, onChange, onFilter, onAdd, 
     const written = textsOf(drafts);
     remember(written);
     setDrafts(withoutGaps(drafts));
-    return written.length > 0 ? { ...state, expressions: written } : state;
+    return { ...state, expressions: written };
   };
   const change = (part: Partial<QueryState>): void => onChange({ ...withDrafts(), ...part });
   // The other expressions get new letters, which the result must have too.

@@ -3,13 +3,14 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { nodeNowMs } from '../../base/node-api.ts';
 import { zone } from '../../base/settings.ts';
-import { stepFor } from '../../base/time-window.ts';
+import { stepFor, windowOf } from '../../base/time-window.ts';
 import { formatDuration, formatTime, parseDuration, parseTime, zoneName } from '../../base/time.ts';
 import { Dialog } from '../../parts/dialog.tsx';
 import type { QueryState } from './address.ts';
 
 const rangesS = [
   300, 900, 1_800, 3_600, 10_800, 21_600, 43_200, 86_400, 172_800, 604_800, 2_592_000, 7_776_000, 31_536_000,
+  63_072_000, 157_680_000, 315_360_000,
 ];
 
 interface RangeControlsProps {
@@ -93,11 +94,12 @@ interface StepInputProps {
 }
 
 function StepInput({ stepS, rangeS, onChange }: StepInputProps) {
+  const usedS = windowOf(rangeS, 0, stepS).stepS;
   return (
     <label class="step">
       Step
       <input
-        value={stepS === undefined ? '' : formatDuration(stepS)}
+        value={stepS === undefined ? '' : formatDuration(usedS)}
         placeholder={formatDuration(stepFor(rangeS))}
         size={5}
         onChange={({ currentTarget }) => {
@@ -111,6 +113,11 @@ function StepInput({ stepS, rangeS, onChange }: StepInputProps) {
           if (!isWrong) onChange(chosenS);
         }}
       />
+      {stepS !== undefined && stepS !== usedS && (
+        <span class="quiet-text" role="status">
+          {formatDuration(stepS)} is too short for this range
+        </span>
+      )}
     </label>
   );
 }

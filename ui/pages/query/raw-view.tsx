@@ -1,5 +1,5 @@
 // The samples that an expression reads, one by one and exactly as they are stored: what to look at when a result surprises.
-import { useRef, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { useLoaded } from '../../base/loaded.ts';
 import { ApiFailure, ask as askNode, askByForm, evenIfPartial, nodeNowMs } from '../../base/node-api.ts';
 import {
@@ -16,6 +16,7 @@ import {
   withoutLabels,
 } from '../../base/series.ts';
 import { zone } from '../../base/settings.ts';
+import { startIncludedS } from '../../base/time-window.ts';
 import { formatDuration, zoneName } from '../../base/time.ts';
 import { type Selection, selectionsOf, selectionText, shiftOf } from '../../parts/editor/selectors.ts';
 import { Notice } from '../../parts/notice.tsx';
@@ -25,6 +26,7 @@ import { type Column, Table } from '../../parts/table.tsx';
 import { countOf, Result } from '../../parts/results/result.tsx';
 import { runAll } from '../../parts/results/runs.ts';
 import { NothingFound } from './nothing-found.tsx';
+import { useShownRows } from './shown-rows.ts';
 import type { ViewProps } from './view-props.ts';
 
 const seriesMax = 20;
@@ -36,6 +38,7 @@ const cutText =
 
 interface Row {
   readonly key: string;
+  readonly series: Series;
   /** Without those that all rows share. */
   readonly labels: Labels;
   readonly timeMs: number;
@@ -60,7 +63,7 @@ function rowsOf(series: Series, common: Labels, nodesOf: ReadonlyMap<string, str
     const before = values[index - 1];
     const timeMs = Math.round(timeS * 1000);
     const afterMs = before && timeMs - Math.round(before[0] * 1000);
-    return { key: `${name} ${timeMs}`, labels, timeMs, value, afterMs, nodes };
+    return { key: `${name} ${timeMs}`, series, labels, timeMs, value, afterMs, nodes };
   });
 }
 
@@ -157,12 +160,12 @@ async function readableS(selector: string, time: number, rangeS: number, signal:
 
 function Samples({ selection, state, runsCount, refreshMs, onFilter }: ViewProps & { readonly selection: Selection }) {
   const { selector } = selection;
-  const shownRows = useRef<readonly Row[]>([]);
+  const shown = useShownRows<Row>();
   const key = JSON.stringify([selectionText(selection), state.rangeS, state.endMs, runsCount]);
   const ask = async (signal: AbortSignal) => {
     const time = shiftOf(selection, (state.endMs ?? nodeNowMs()) / 1000);
     const rangeS = await readableS(selector, time, state.rangeS, signal);
-    const expression = `${selector}[${formatDuration(rangeS)}]`;
+    const expression = `${selector}[${formatDuration(rangeS + startIncludedS)}]`;
     const selected = { 'match[]': selector, start: time - rangeS, end: time, limit: seriesMax };
     const [outcomes, { data: placed }] = await Promise.all([
       runAll('query', [expression], { time, limit: seriesMax }, signal),
@@ -184,12 +187,9 @@ function Samples({ selection, state, runsCount, refreshMs, onFilter }: ViewProps
       }
       cut={({ frame }) => (frame.isCut ? cutText : undefined)}
       empty={loaded.value?.frame.isCut ? 'That day has no samples.' : <NothingFound state={state} />}
-      samplesOf={({ frame: { common } }) =>
-        shownRows.current.map(({ labels, timeMs, value }) => ({
-          labels: { ...common, ...labels },
-          timeMs,
-          value: valueText(value),
-        }))
+      isShown={shown.isShown}
+      samplesOf={() =>
+        shown.rows.map(({ series, timeMs, value }) => ({ labels: series.metric, timeMs, value: valueText(value) }))
       }
     >
       {({ frame: { rows, common, isOne } }) => (
@@ -205,7 +205,7 @@ function Samples({ selection, state, runsCount, refreshMs, onFilter }: ViewProps
               ...(rows.some(({ nodes }) => nodes) ? [nodesColumn] : []),
             ]}
             rows={rows}
-            shownRows={shownRows}
+            onShown={shown.onShown}
             filter={[state.filter ?? '', onFilter]}
             rowKey={(row) => row.key}
           />

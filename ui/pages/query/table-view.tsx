@@ -1,8 +1,15 @@
 // The expressions at one time, a row for each series. A range vector has a row for each sample.
-import { useRef } from 'preact/hooks';
 import { useLoaded } from '../../base/loaded.ts';
 import { nodeNowMs } from '../../base/node-api.ts';
-import { type Labels, samplesIn, type SampleValue, selectorOf, sizeOf, valueText } from '../../base/series.ts';
+import {
+  type Labels,
+  samplesIn,
+  type SampleValue,
+  selectorOf,
+  type Series,
+  sizeOf,
+  valueText,
+} from '../../base/series.ts';
 import { zone } from '../../base/settings.ts';
 import { zonedTime } from '../../base/time.ts';
 import { TimeCell, ValueCell } from '../../parts/sample-value.tsx';
@@ -11,12 +18,14 @@ import { type Column, Table } from '../../parts/table.tsx';
 import { countOf, Result } from '../../parts/results/result.tsx';
 import { type Outcome, runAll, seriesCount } from '../../parts/results/runs.ts';
 import { NothingFound } from './nothing-found.tsx';
+import { useShownRows } from './shown-rows.ts';
 import type { ViewProps } from './view-props.ts';
 
 /** Of one expression. */
 const rowsMax = 10_000;
 
 interface Row {
+  readonly series: Series;
   readonly badge: string | undefined;
   readonly expression: string;
   readonly name: string;
@@ -28,7 +37,7 @@ interface Row {
 function rowsOf(outcomes: readonly Outcome[]): Row[] {
   return outcomes.flatMap(({ badge, expression, series }) =>
     series.flatMap((each) => {
-      const common = { badge, expression, name: selectorOf(each.metric), labels: each.metric };
+      const common = { series: each, badge, expression, name: selectorOf(each.metric), labels: each.metric };
       return samplesIn(each).map(([timeS, value]) => ({ ...common, timeMs: Math.round(timeS * 1000), value }));
     }),
   );
@@ -64,7 +73,7 @@ const columns: readonly Column<Row>[] = [
 
 export default function TableView({ state, runsCount, refreshMs, onFilter }: ViewProps) {
   const { expressions, endMs } = state;
-  const shownRows = useRef<readonly Row[]>([]);
+  const shown = useShownRows<Row>();
   const ask = async (signal: AbortSignal) => {
     const timeMs = endMs ?? nodeNowMs();
     const outcomes = await runAll('query', expressions, { time: timeMs / 1000, limit: rowsMax }, signal);
@@ -80,11 +89,14 @@ export default function TableView({ state, runsCount, refreshMs, onFilter }: Vie
       summary={({ frame, outcomes }) =>
         `${hasRanges(outcomes) ? `${countOf(frame.rows.length, 'sample')} of ` : ''}${countOf(seriesCount(outcomes), 'series')}`
       }
-      detail={({ frame, outcomes }) => `${hasRanges(outcomes) ? 'until' : 'at'} ${zonedTime(frame.timeMs, zone.value)}`}
+      detail={({ frame, outcomes }) =>
+        `${hasRanges(outcomes) ? 'until' : 'at'} ${zonedTime(frame.timeMs, zone.value)}, as PromQL’s plain result`
+      }
       empty={whyEmpty()}
       whyEmpty={whyEmpty}
+      isShown={shown.isShown}
       samplesOf={() =>
-        shownRows.current.map((row) => ({
+        shown.rows.map((row) => ({
           ...row,
           value: valueText(row.value),
           expression: row.badge && row.expression,
@@ -96,7 +108,7 @@ export default function TableView({ state, runsCount, refreshMs, onFilter }: Vie
           label="Result"
           columns={hasRanges(outcomes) ? columns.toSpliced(1, 0, timeColumn) : columns}
           rows={frame.rows}
-          shownRows={shownRows}
+          onShown={shown.onShown}
           filter={[state.filter ?? '', onFilter]}
           rowKey={({ badge, name, timeMs }) => `${badge} ${name} ${hasRanges(outcomes) && timeMs}`}
         />

@@ -7,7 +7,7 @@ import { pairsOf, visible } from '../../base/series.ts';
 import { formatDuration } from '../../base/time.ts';
 import { FilterBar, useFilters } from '../../parts/filters.tsx';
 import { Notice } from '../../parts/notice.tsx';
-import { RuleGroups } from './rule-groups.tsx';
+import { type ListedGroup, RuleGroups } from './rule-groups.tsx';
 import { conditionOf, RuleLine } from './rule.tsx';
 
 function evaluationText({ interval, lastEvaluation, evaluationTime, node }: ShownGroup): string {
@@ -20,7 +20,7 @@ function evaluationText({ interval, lastEvaluation, evaluationTime, node }: Show
   return `every ${formatDuration(interval)}${last}`;
 }
 
-function Groups({ groups }: { readonly groups: readonly ShownGroup[] }) {
+function Groups({ groups }: { readonly groups: readonly ListedGroup[] }) {
   const filters = useFilters('state', ['firing', 'pending', 'failing']);
   const words = wordsOf(filters.search);
   const found = groups.map((group) => ({

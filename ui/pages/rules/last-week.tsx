@@ -1,7 +1,7 @@
 // What an alerting rule would have done in the last week, by one range query of its expression.
 import type { ShownAlertingRule, ShownGroup } from '../../../src/api/rule-pages.ts';
 import { useLoaded } from '../../base/loaded.ts';
-import { askByForm, evenIfPartial, nodeNowMs } from '../../base/node-api.ts';
+import { askByForm, evenIfPartial, nodeNowMs, tenantHeaders } from '../../base/node-api.ts';
 import { counted } from '../../base/numbers.ts';
 import {
   type Labels,
@@ -46,7 +46,7 @@ async function load(rule: ShownAlertingRule, stepS: number, tenant: string | und
   const endS = Math.ceil(nodeNowMs() / 1000);
   const range = { start: endS - weekS, end: endS, step: stepS, limit: seriesMax, ...evenIfPartial };
   const timing = { stepS, forS: rule.duration, keepFiringForS: rule.keepFiringFor };
-  const headers = tenant ? { 'x-scope-orgid': tenant } : {};
+  const headers = tenantHeaders(tenant);
   const evaluate = (query: string) => askByForm<QueryData>('query_range', { ...range, query }, signal, headers);
   const plain = await evaluate(rule.query);
   // The limit should not be spent on series that never outlast `for`. Leaving those out costs more, and may fail for that.

@@ -2,18 +2,26 @@
 import type { ComponentChildren } from 'preact';
 import type { ShownGroup } from '../../../src/api/rule-pages.ts';
 import { useLoaded } from '../../base/loaded.ts';
-import { ask } from '../../base/node-api.ts';
+import { ask, nodeNowMs } from '../../base/node-api.ts';
+import { overdueAgeMs } from '../../base/overdue.ts';
 import { problems } from '../../base/problems.ts';
+import { visible } from '../../base/series.ts';
+import { roughSpan } from '../../base/spans.ts';
 import { Annotations, FailureNotice, Notice } from '../../parts/notice.tsx';
 import { ProblemList, RefusedFiles } from '../../parts/problem-list.tsx';
 
 const refreshMs = 5_000;
 
+export interface ListedGroup extends ShownGroup {
+  /** The age of its last evaluation, if the next one is overdue. */
+  readonly overdueMs: number | undefined;
+}
+
 interface RuleGroupsProps {
   /** Not set: recording rules too. */
   readonly type?: 'alert';
   /** Called if there is a group. */
-  children(groups: readonly ShownGroup[]): ComponentChildren;
+  children(groups: readonly ListedGroup[]): ComponentChildren;
 }
 
 async function load(type: RuleGroupsProps['type'], signal: AbortSignal) {
@@ -22,10 +30,29 @@ async function load(type: RuleGroupsProps['type'], signal: AbortSignal) {
     ask<{ readonly activeAlertmanagers: readonly unknown[] }>('alertmanagers', {}, signal),
   ]);
   return {
-    groups: rules.data.groups,
+    groups: rules.data.groups.map((group): ListedGroup => ({
+      ...group,
+      overdueMs: overdueAgeMs(group.lastEvaluation, group.interval, nodeNowMs()),
+    })),
     warnings: rules.warnings,
     hasAlertmanagers: alertmanagers.data.activeAlertmanagers.length > 0,
   };
+}
+
+const namedGroupsMax = 3;
+
+function OverdueGroups({ groups }: { readonly groups: readonly ListedGroup[] }) {
+  const texts = groups.flatMap(({ name, overdueMs }) =>
+    overdueMs ? `${visible(name)} was last evaluated ${roughSpan(overdueMs)} ago` : [],
+  );
+  if (texts.length === 0) return null;
+  const others = texts.length > namedGroupsMax ? `, and ${texts.length - namedGroupsMax} more are overdue` : '';
+  return (
+    <Notice kind="warning" title="Some states and values are old">
+      The group <bdi>{texts.slice(0, namedGroupsMax).join(', ')}</bdi>
+      {others}. Since then, alerts may have begun or ended.
+    </Notice>
+  );
 }
 
 export function RuleGroups({ type, children }: RuleGroupsProps) {
@@ -37,6 +64,7 @@ export function RuleGroups({ type, children }: RuleGroupsProps) {
       {error && <FailureNotice failure={error} />}
       {!value && !error && <p class="result-empty">Loading …</p>}
       {value && <Annotations warnings={value.warnings} infos={[]} />}
+      {value && <OverdueGroups groups={value.groups} />}
       <RefusedFiles />
       {unsent.length > 0 && <ProblemList problems={unsent} />}
       {/* That is no problem if the file says `alerting: null`. */}

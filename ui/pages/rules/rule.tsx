@@ -1,17 +1,21 @@
 // One rule: a line with its state, which opens to its expression, its error and its active alerts.
 import { useState } from 'preact/hooks';
-import { Link } from 'wouter-preact';
-import type { ShownGroup, ShownRule } from '../../../src/api/rule-pages.ts';
+import { Link, useLocation } from 'wouter-preact';
+import type { ShownRule } from '../../../src/api/rule-pages.ts';
 import { visible } from '../../base/series.ts';
+import { roughSpan } from '../../base/spans.ts';
 import { formatDuration } from '../../base/time.ts';
 import { Fold } from '../../parts/fold.tsx';
 import { withManualLinks } from '../../parts/manual-links.tsx';
 import { Notice } from '../../parts/notice.tsx';
 import { QueryGraph } from '../../parts/results/query-graph.tsx';
 import { SeriesName } from '../../parts/series-name.tsx';
+import Steps from '../../parts/steps/index.tsx';
+import { MissesNotice } from '../../parts/steps/misses-notice.tsx';
 import { emptyPanel, rangeDefaultS, writeAddress } from '../query/address.ts';
 import { AlertTable } from './alert-table.tsx';
 import { LastWeek } from './last-week.tsx';
+import type { ListedGroup } from './rule-groups.tsx';
 
 export type RuleCondition = 'firing' | 'pending' | 'failing' | 'inactive' | 'recording' | 'unknown';
 
@@ -24,7 +28,7 @@ const sentence = (text: string): string => `${text.charAt(0).toUpperCase()}${vis
 
 interface RuleProps {
   readonly rule: ShownRule;
-  readonly group: ShownGroup;
+  readonly group: ListedGroup;
 }
 
 export function RuleDetails({ rule, group }: RuleProps) {
@@ -33,6 +37,8 @@ export function RuleDetails({ rule, group }: RuleProps) {
   const alerts = (rule.type === 'alerting' && rule.alerts) || [];
   // The graph reaches back to before the alert became pending.
   const rangeS = Math.max(rangeDefaultS, rule.type === 'alerting' ? 2 * rule.duration : 0);
+  const [, navigate] = useLocation();
+  const addressOf = (expressions: string[]): string => `/query?${writeAddress({ ...emptyPanel, expressions, rangeS })}`;
   return (
     <div class="rules-details">
       {rule.lastError && (
@@ -46,10 +52,7 @@ export function RuleDetails({ rule, group }: RuleProps) {
         </Notice>
       )}
       <p>
-        <Link
-          href={`/query?${writeAddress({ ...emptyPanel, expressions: [rule.query], rangeS })}`}
-          title="Open on the Query page"
-        >
+        <Link href={addressOf([rule.query])} title="Open on the Query page">
           <code>{visible(rule.query)}</code>
         </Link>
         {rule.type === 'alerting' && rule.duration > 0 && ` for ${formatDuration(rule.duration)}`}
@@ -70,6 +73,10 @@ export function RuleDetails({ rule, group }: RuleProps) {
           expressions={[rule.query]}
           rangeS={rangeS}
           tenant={group.tenant}
+          // The graph shows what the rule sees.
+          isPlain
+          Steps={Steps}
+          notice={(run) => <MissesNotice run={run} onRun={(expressions) => navigate(addressOf(expressions))} />}
           empty={`The expression returned no series in the last ${formatDuration(rangeS)}.`}
         />
       )}
@@ -88,6 +95,11 @@ export function StateBadge({ condition, count = 0 }: { readonly condition: RuleC
   );
 }
 
+/** Stands beside the state of a rule whose group is overdue. */
+export function AgeBadge({ group: { overdueMs } }: Pick<RuleProps, 'group'>) {
+  return overdueMs ? <span class="rules-state rules-warned">as of {roughSpan(overdueMs)} ago</span> : null;
+}
+
 export function RuleLine({ rule, group }: RuleProps) {
   const condition = conditionOf(rule);
   const alertsCount =
@@ -96,6 +108,7 @@ export function RuleLine({ rule, group }: RuleProps) {
     <>
       <bdi>{visible(rule.name)}</bdi>
       <StateBadge condition={condition} count={alertsCount} />
+      <AgeBadge group={group} />
       {rule.warning && <span class="rules-state rules-warned">warning</span>}
     </>
   );

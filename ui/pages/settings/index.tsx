@@ -7,7 +7,7 @@ import { ask } from '../../base/node-api.ts';
 import { visible } from '../../base/series.ts';
 import { FailureNotice, Notice } from '../../parts/notice.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
-import { withManualLinks } from '../../parts/manual-links.tsx';
+import { withCodeAndLinks, withManualLinks } from '../../parts/manual-links.tsx';
 import { Alertmanagers, Configuration } from './configuration.tsx';
 
 const refreshMs = 5_000;
@@ -139,10 +139,7 @@ function Group({ title, about, none, group: { settings, change } }: GroupProps) 
         <Table label={title} columns={columns} rows={settings} rowKey={(setting) => settings.indexOf(setting)} />
       )}
       <p class="settings-change">
-        <strong>To change:</strong>{' '}
-        {change
-          .split('`')
-          .map((text, index) => (index % 2 === 0 ? withManualLinks(text) : <code key={index}>{text}</code>))}
+        <strong>To change:</strong> {withCodeAndLinks(change)}
       </p>
     </section>
   );

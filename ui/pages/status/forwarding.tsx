@@ -25,17 +25,33 @@ const reasons: Readonly<Record<UnsentReason, string>> = {
 
 const spanText = (ms: number): string => (ms < 1000 ? 'under a second' : roughSpan(ms));
 
+const queueText = ({ outageMsMax }: ListedForwarding): string =>
+  outageMsMax === null ? 'not known yet' : `an outage of ${roughSpan(outageMsMax)}`;
+
 const nodeColumn = { title: 'Node', cell: ({ node }: ListedForwarding) => <bdi>{node}</bdi> };
 const columns = [
   { title: 'Receiver', cell: ({ name }: ListedForwarding) => <bdi>{name}</bdi> },
-  { title: 'State', cell: ({ state }: ListedForwarding) => states[state] },
-  { title: 'Delay', cell: ({ delayMs }: ListedForwarding) => spanText(delayMs) },
+  {
+    title: 'State',
+    cell: (entry: ListedForwarding) => (
+      <>
+        {states[entry.state]}
+        <p class="narrow quiet-text">Queue holds: {queueText(entry)}</p>
+      </>
+    ),
+  },
+  { title: 'Delay', cell: ({ delayMs }: ListedForwarding) => <span class="unbroken">{spanText(delayMs)}</span> },
   {
     title: 'Last accepted',
     cell: ({ acceptedAgoMs }: ListedForwarding) => (acceptedAgoMs === null ? '' : `${spanText(acceptedAgoMs)} ago`),
     isExtra: true,
   },
-  { title: 'Samples sent', cell: ({ sentCount }: ListedForwarding) => sentCount.toLocaleString('en'), isNumber: true },
+  {
+    title: 'Samples sent',
+    cell: ({ sentCount }: ListedForwarding) => sentCount.toLocaleString('en'),
+    isNumber: true,
+    isExtra: true,
+  },
   {
     title: 'Rejected',
     cell: ({ rejectedCount }: ListedForwarding) => rejectedCount.toLocaleString('en'),
@@ -44,8 +60,7 @@ const columns = [
   },
   {
     title: 'Queue holds',
-    cell: ({ outageMsMax }: ListedForwarding) =>
-      outageMsMax === null ? 'not known yet' : `an outage of ${roughSpan(outageMsMax)}`,
+    cell: queueText,
     isExtra: true,
   },
 ];

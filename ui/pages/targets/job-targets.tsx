@@ -4,8 +4,10 @@ import type { ShownTarget, TargetsPage } from '../../../src/api/target-pages.ts'
 import { useLoaded } from '../../base/loaded.ts';
 import { ask, nodeNowMs } from '../../base/node-api.ts';
 import { shortNumber } from '../../base/numbers.ts';
+import { overdueAgeMs } from '../../base/overdue.ts';
 import { visible } from '../../base/series.ts';
-import { formatDuration } from '../../base/time.ts';
+import { roughSpan } from '../../base/spans.ts';
+import { formatDuration, parseDuration } from '../../base/time.ts';
 import { Annotations, FailureNotice } from '../../parts/notice.tsx';
 import { SeriesName } from '../../parts/series-name.tsx';
 import { type Column, Table } from '../../parts/table.tsx';
@@ -22,7 +24,14 @@ function lastText({ health, lastScrape, lastScrapeDuration, scrapeInterval }: Sh
   return `${ago} ago, took ${shortNumber(lastScrapeDuration, 'seconds', 2)}`;
 }
 
-const columnsWith = (showRelabeling: (target: ShownTarget) => void): Column<ShownTarget>[] => [
+function Overdue({ target, askedMs }: { readonly target: ShownTarget; readonly askedMs: number }) {
+  const ageMs = overdueAgeMs(target.lastScrape, parseDuration(target.scrapeInterval) ?? 0, askedMs);
+  return ageMs ? (
+    <p class="targets-error">Its scrape is overdue, so its state is that of {roughSpan(ageMs)} ago.</p>
+  ) : null;
+}
+
+const columnsWith = (askedMs: number, showRelabeling: (target: ShownTarget) => void): Column<ShownTarget>[] => [
   { title: 'State', cell: ({ health }) => <span class={`targets-health targets-${health}`}>{health}</span> },
   {
     title: 'Target',
@@ -36,6 +45,7 @@ const columnsWith = (showRelabeling: (target: ShownTarget) => void): Column<Show
           </button>
         </p>
         <SeriesName labels={target.labels} />
+        <Overdue target={target} askedMs={askedMs} />
         {target.lastError && <p class="targets-error">{withManualLinks(visible(target.lastError))}</p>}
       </>
     ),
@@ -72,16 +82,17 @@ export function JobTargets({ job, search, health, refreshMs }: JobTargetsProps) 
   const question = { state: 'active', scrapePool: job, search, health };
   const { value, error } = useLoaded(
     JSON.stringify(question),
-    (signal) => ask<TargetsPage>('targets', question, signal),
+    async (signal) => ({ askedMs: nodeNowMs(), ...(await ask<TargetsPage>('targets', question, signal)) }),
     refreshMs,
   );
   const [chosen, setChosen] = useState<ShownTarget>();
-  if (error) return <FailureNotice failure={error} />;
-  if (!value) return <p class="quiet-text">Loading …</p>;
+  if (!value) return error ? <FailureNotice failure={error} /> : <p class="quiet-text">Loading …</p>;
   const rows = value.data.activeTargets.toSorted((a, b) => a.health.localeCompare(b.health));
-  const columns = columnsWith(setChosen);
+  const columns = columnsWith(value.askedMs, setChosen);
   return (
     <div class="targets-active">
+      {/* The page says once that the node does not respond, and how old its data is. */}
+      {error && error.type !== 'unreachable' && <FailureNotice failure={error} />}
       <Annotations warnings={value.warnings} infos={[]} />
       <Table
         label={`Targets of ${job}`}

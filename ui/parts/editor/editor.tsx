@@ -10,7 +10,7 @@ import {
 } from '@codemirror/autocomplete';
 import { standardKeymap, history, historyKeymap, insertNewlineAndIndent } from '@codemirror/commands';
 import { bracketMatching } from '@codemirror/language';
-import { EditorState } from '@codemirror/state';
+import { EditorState, type Extension, StateEffect } from '@codemirror/state';
 import { drawSelection, EditorView, keymap, placeholder } from '@codemirror/view';
 import { useEffect, useRef } from 'preact/hooks';
 import { promql } from './language.ts';
@@ -21,11 +21,13 @@ interface EditorProps {
   /** What it begins with. A new text from outside needs a new editor: somebody may be typing in this one. */
   readonly initialText: string;
   readonly complete: CompletionSource;
+  /** Called at the first change of the text. */
+  readonly loadLint: () => Promise<Extension>;
   readonly onChange: (text: string) => void;
   readonly onRun: () => void;
 }
 
-export function ExpressionEditor({ label, initialText, complete, onChange, onRun }: EditorProps) {
+export function ExpressionEditor({ label, initialText, complete, loadLint, onChange, onRun }: EditorProps) {
   const place = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView>(undefined);
   const latest = useRef({ label, onChange, onRun });
@@ -36,6 +38,7 @@ export function ExpressionEditor({ label, initialText, complete, onChange, onRun
       latest.current.onRun();
       return true;
     };
+    let hasLint = false;
     const made = new EditorView({
       parent: place.current,
       state: EditorState.create({
@@ -60,7 +63,10 @@ export function ExpressionEditor({ label, initialText, complete, onChange, onRun
             ...standardKeymap,
           ]),
           EditorView.updateListener.of((update) => {
-            if (update.docChanged) latest.current.onChange(update.state.doc.toString());
+            if (!update.docChanged) return;
+            latest.current.onChange(update.state.doc.toString());
+            if (!hasLint) void loadLint().then((lint) => made.dispatch({ effects: StateEffect.appendConfig.of(lint) }));
+            hasLint = true;
           }),
         ],
       }),

@@ -1,9 +1,7 @@
-// PromQL for the editor: its grammar, what is offered while somebody types, and what is wrong.
+// PromQL for the editor: its grammar, and what is offered while somebody types.
 import type { CompletionSource } from '@codemirror/autocomplete';
 import { LRLanguage } from '@codemirror/language';
-import { linter } from '@codemirror/lint';
 import type { Extension } from '@codemirror/state';
-import { HybridLint } from '@prometheus-io/codemirror-promql/dist/esm/lint/hybrid.js';
 import { parser } from '@prometheus-io/lezer-promql';
 
 const language = LRLanguage.define({
@@ -15,5 +13,5 @@ const language = LRLanguage.define({
 });
 
 export function promql(complete: CompletionSource): Extension {
-  return [language, language.data.of({ autocomplete: complete }), linter(new HybridLint().promQL())];
+  return [language, language.data.of({ autocomplete: complete })];
 }

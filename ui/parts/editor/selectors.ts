@@ -50,10 +50,10 @@ function unquoted(text: string): string {
 }
 
 /** These apply to the selector or the subquery that they follow. */
-const modifiers = /^(?:OffsetExpr|StepInvariantExpr|MatrixSelector|AnchoredExpr|SmoothedExpr)$/;
+export const modifiers = /^(?:OffsetExpr|StepInvariantExpr|MatrixSelector|AnchoredExpr|SmoothedExpr)$/;
 
 /** The grammar reads `a - b offset 1h` as an offset of the difference, but it belongs to `b`. */
-function subjectOf(node: SyntaxNode): SyntaxNode {
+export function subjectOf(node: SyntaxNode): SyntaxNode {
   const isOperation = node.name === 'BinaryExpr' || node.name === 'UnaryExpr';
   const inner = isOperation
     ? node.lastChild
@@ -75,7 +75,7 @@ function timingOf(selector: SyntaxNode, expression: string): Pick<Selection, 'of
   return { offsetS, atS };
 }
 
-function selectionOf(selector: SyntaxNode, expression: string): Selection {
+export function selectionOf(selector: SyntaxNode, expression: string): Selection {
   const textOf = ({ from, to }: SyntaxNode): string => expression.slice(from, to);
   const written = (node: SyntaxNode, spell: (text: string) => string): Written => ({
     text: unquoted(textOf(node)),
@@ -117,7 +117,7 @@ function withMetric(expression: string, replaced: SyntaxNode, name: string): str
   return expression.slice(0, replaced.from) + insert + expression.slice(to);
 }
 
-function nodesOf(expression: string, kind: string): SyntaxNode[] {
+export function nodesOf(expression: string, kind: string): SyntaxNode[] {
   const nodes: SyntaxNode[] = [];
   grammar.parse(expression).iterate({ enter: ({ name, node }) => void (name === kind && nodes.push(node)) });
   return nodes;

@@ -1,5 +1,6 @@
 // What a legend says about each line, and the order of the lines in it.
 import { digitsFor } from '../../base/numbers.ts';
+import type { Band } from './bands.ts';
 import type { PlotValues } from './plot.ts';
 
 export const figureNames = ['last', 'min', 'mean', 'max'] as const;
@@ -10,20 +11,37 @@ export interface Figures extends Readonly<Record<FigureName, number>> {
   readonly endIndex: number | undefined;
 }
 
-/** Undefined for a line without any value. */
-export function figuresOf(values: PlotValues): Figures | undefined {
+/** With a band, they are those of all samples. Undefined for a line without any value. */
+export function figuresOf({
+  values,
+  band,
+}: {
+  readonly values: PlotValues;
+  readonly band?: Band | undefined;
+}): Figures | undefined {
   const present = values.filter((value) => value !== null);
   const last = present.at(-1);
   if (last === undefined) return undefined;
   const lastIndex = values.findLastIndex((value) => value !== null);
+  // The first value may be a sample from before the range, and the last ones may be newer than the band.
+  const ofBand = band ? [...band.mins, ...band.maxes, ...values.slice(1)].filter((value) => value !== null) : [];
+  const all = ofBand.length > 0 ? ofBand : present;
   return {
     last,
-    min: present.reduce((a, b) => Math.min(a, b)),
+    min: all.reduce((a, b) => Math.min(a, b)),
     // Divided first, because the sum of large values may be infinite.
-    mean: present.reduce((sum, value) => sum + value / present.length, 0),
-    max: present.reduce((a, b) => Math.max(a, b)),
+    mean: band?.mean ?? present.reduce((sum, value) => sum + value / present.length, 0),
+    max: all.reduce((a, b) => Math.max(a, b)),
     endIndex: lastIndex < values.length - 1 ? lastIndex : undefined,
   };
+}
+
+/** The step of the last value, if none has come for more than twice the line's longest gap. A sparse series has not stopped. */
+export function stopIndexOf(values: PlotValues): number | undefined {
+  const indexes = [...values.keys()].filter((index) => values[index] !== null);
+  const gapMax = indexes.reduce((most, index, at) => Math.max(most, index - (indexes[at - 1] ?? index)), 1);
+  const lastIndex = indexes.at(-1) ?? values.length;
+  return values.length - 1 - lastIndex > 2 * gapMax ? lastIndex : undefined;
 }
 
 /** For each line, the digits that show how it changes, and that tell it from the other lines. */

@@ -1,11 +1,13 @@
 // A graph of series over time, with its legend: every page draws with this one. Dragging zooms; arrow keys move along the samples.
 import { type ReadonlySignal, useComputed, useSignal } from '@preact/signals';
+import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type uPlot from 'uplot';
 import { shortNumber, type Unit } from '../../base/numbers.ts';
 import { isDark, zone } from '../../base/settings.ts';
 import { formatTime } from '../../base/time.ts';
 import { SeriesName } from '../series-name.tsx';
+import type { BandPainter } from './bands.ts';
 import type { Exemplar, ExemplarLayer } from './exemplars.ts';
 import { digitsOf, figuresOf } from './figures.ts';
 import { type GraphLine, Legend, Swatch } from './legend.tsx';
@@ -21,6 +23,9 @@ export interface GraphProps {
   /** The keys of the lines that are hidden. */
   readonly hidden: ReadonlySet<string>;
   readonly exemplarLayer: ExemplarLayer | undefined;
+  readonly drawBands: BandPainter | undefined;
+  /** Stands between the plot and the legend. */
+  readonly children: ComponentChildren;
   readonly onHide: (hidden: ReadonlySet<string>) => void;
   readonly onZoom: (fromS: number, toS: number) => void;
 }
@@ -29,33 +34,21 @@ export interface GraphProps {
 function drawnOf(lines: readonly GraphLine[], isStacked: boolean, hidden: ReadonlySet<string>) {
   const values = lines.map((line) => line.values);
   const layers = isStacked ? stack(values, (index) => !hidden.has(lines[index]?.key ?? '')) : undefined;
-  return { layers, lines: layers?.map((layer) => layer.map((slice) => slice?.edge ?? null)) ?? values };
+  const bands = lines.map(({ key, band }) => (isStacked || hidden.has(key) ? undefined : band));
+  return { layers, bands, lines: layers?.map((layer) => layer.map((slice) => slice?.edge ?? null)) ?? values };
 }
 
-export function Graph({
-  label,
-  timesS,
-  lines,
-  unit = '',
-  isStacked,
-  hidden,
-  exemplarLayer,
-  onHide,
-  onZoom,
-}: GraphProps) {
+export function Graph(props: GraphProps) {
+  const { label, timesS, lines, unit = '', isStacked, hidden, exemplarLayer, onHide } = props;
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(undefined);
-  const zoom = useRef(onZoom);
-  zoom.current = onZoom;
   const pointed = useSignal<Pointed | undefined>(undefined);
   // Changes less often, and is what every row of the legend shows.
   const pointedIndex = useComputed(() => pointed.value?.index);
   const identity = lines.map(({ key }) => key).join('\n');
   const data = useMemo(() => ({ timesS, ...drawnOf(lines, isStacked, hidden) }), [timesS, lines, isStacked, hidden]);
-  const layers = useRef(data.layers);
-  layers.current = data.layers;
-  const marks = useRef(exemplarLayer);
-  marks.current = exemplarLayer;
+  const latest = useRef({ ...props, data });
+  latest.current = { ...props, data };
   const [chosen, setChosen] = useState<Exemplar>();
   const chosenText = chosen && exemplarLayer?.describe(chosen);
 
@@ -67,9 +60,11 @@ export function Graph({
       isDark: isDark.value,
       zone: zone.value,
       unit,
-      layers: () => layers.current,
-      exemplarLayer: () => marks.current,
-      onZoom: (fromS, toS) => zoom.current(fromS, toS),
+      layers: () => latest.current.data.layers,
+      bands: () => latest.current.data.bands,
+      drawBands: (...drawn) => latest.current.drawBands?.(...drawn),
+      exemplarLayer: () => latest.current.exemplarLayer,
+      onZoom: (fromS, toS) => latest.current.onZoom(fromS, toS),
       onPoint: (point) => {
         pointed.value = point;
       },
@@ -110,6 +105,7 @@ export function Graph({
           {chosenText}
         </p>
       )}
+      {props.children}
       <Legend timesS={timesS} lines={lines} unit={unit} pointed={pointedIndex} hidden={hidden} onHide={onHide} />
     </figure>
   );
@@ -135,10 +131,13 @@ function Tip({ timesS, lines, unit, pointed, exemplarLayer }: TipProps) {
   const exemplarText = exemplar && exemplarLayer?.describe(exemplar);
   if (exemplarText) return <div {...place}>{exemplarText}</div>;
   if (line === undefined || !pointedLine || typeof value !== 'number') return null;
+  const digits = Math.max(6, ...digitsOf([figuresOf(pointedLine)]));
+  const textOf = (each: number): string => shortNumber(each, unit, digits);
+  const min = pointedLine.band?.mins[index] ?? value;
+  const max = pointedLine.band?.maxes[index] ?? value;
   return (
     <div {...place}>
-      <Swatch index={line} />{' '}
-      <strong>{shortNumber(value, unit, Math.max(6, ...digitsOf([figuresOf(pointedLine.values)])))}</strong>{' '}
+      <Swatch index={line} /> <strong>{textOf(value)}</strong> {min < max && `(${textOf(min)} to ${textOf(max)}) `}
       <span class="quiet-text">{formatTime((timesS[index] ?? 0) * 1000, zone.value)}</span>
       <br />
       <SeriesName labels={pointedLine.labels} fallback={pointedLine.name} isInControl />

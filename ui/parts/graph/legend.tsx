@@ -8,8 +8,9 @@ import { isDark, zone } from '../../base/settings.ts';
 import { formatTime, zoneName } from '../../base/time.ts';
 import { useGrowth } from '../growth.tsx';
 import { SeriesName } from '../series-name.tsx';
+import type { Band } from './bands.ts';
 import { strokeOf } from './colours.ts';
-import { digitsOf, type FigureName, figureNames, type Figures, figuresOf, orderBy } from './figures.ts';
+import { digitsOf, type FigureName, figureNames, type Figures, figuresOf, orderBy, stopIndexOf } from './figures.ts';
 import type { PlotValues } from './plot.ts';
 
 export interface GraphLine {
@@ -21,6 +22,9 @@ export interface GraphLine {
   /** Tells which expression it belongs to, where there are several. */
   readonly badge?: string | undefined;
   readonly values: PlotValues;
+  readonly band?: Band | undefined;
+  /** What to say before the time of its last value, if its series is known to have no later sample. */
+  readonly ending?: string | undefined;
 }
 
 interface LegendProps {
@@ -36,7 +40,8 @@ const titles = { last: 'Last', min: 'Min', mean: 'Mean', max: 'Max' } as const;
 
 export function Legend({ timesS, lines, unit, pointed, hidden, onHide }: LegendProps) {
   const common = useMemo(() => commonLabels(lines.map(({ labels }) => labels)), [lines]);
-  const figures = useMemo(() => lines.map(({ values }) => figuresOf(values)), [lines]);
+  const figures = useMemo(() => lines.map(figuresOf), [lines]);
+  const stops = useMemo(() => lines.map(({ values }) => stopIndexOf(values)), [lines]);
   const digits = useMemo(() => digitsOf(figures), [figures]);
   const [sortedBy, setSortedBy] = useState<FigureName>('last');
   const [drawnCount, end] = useGrowth(lines.length);
@@ -54,7 +59,7 @@ export function Legend({ timesS, lines, unit, pointed, hidden, onHide }: LegendP
     <figcaption class="legend">
       <Head timesS={timesS} pointed={pointed} sortedBy={sortedBy} onSort={setSortedBy} />
       <ul>
-        {rows.slice(0, drawnCount).map(({ key, labels, name, badge, values, index }) => (
+        {rows.slice(0, drawnCount).map(({ key, labels, name, badge, values, ending, index }) => (
           <li key={key}>
             <button
               type="button"
@@ -68,7 +73,7 @@ export function Legend({ timesS, lines, unit, pointed, hidden, onHide }: LegendP
                 {badge && <span class="badge">{badge}</span>}
                 <span>
                   <SeriesName labels={withoutLabels(labels, common)} fallback={name} isInControl />
-                  <Ended timeS={timesS[figures[index]?.endIndex ?? -1]} />
+                  <Stop timeS={timesS[stops[index] ?? -1]} ending={ending} />
                 </span>
               </span>
             </button>
@@ -134,12 +139,14 @@ function Values({ values, figures, digits, unit, pointed }: ValuesProps) {
   );
 }
 
-function Ended({ timeS }: { readonly timeS: number | undefined }) {
+function Stop({ timeS, ending = 'last value' }: Pick<GraphLine, 'ending'> & { readonly timeS: number | undefined }) {
   if (timeS === undefined) return null;
   return (
     <>
       {' '}
-      <span class="legend-ended">ended {formatTime(timeS * 1000, zone.value)}</span>
+      <span class="legend-ended">
+        {ending} {formatTime(timeS * 1000, zone.value)}
+      </span>
     </>
   );
 }

@@ -2,6 +2,7 @@
 import uPlot from 'uplot';
 import { digitsFor, shortNumber, type Unit } from '../../base/numbers.ts';
 import type { TimeZone } from '../../base/time.ts';
+import type { BandPainter, DrawnBands } from './bands.ts';
 import { strokeOf } from './colours.ts';
 import { type DragSpan, followDrags } from './drag.ts';
 import type { Exemplar, ExemplarLayer } from './exemplars.ts';
@@ -20,6 +21,8 @@ export interface PlotOptions {
   readonly unit: Unit;
   /** Of the current data; undefined unless the graph is stacked. */
   layers(): readonly Layer[] | undefined;
+  bands(): DrawnBands;
+  readonly drawBands: BandPainter;
   exemplarLayer(): ExemplarLayer | undefined;
   onZoom(fromS: number, toS: number): void;
   onPoint(pointed: Pointed | undefined): void;
@@ -78,9 +81,13 @@ function fillLayers(plot: uPlot, layers: readonly Layer[], isDark: boolean): voi
 }
 
 function valueRange(linesMin: number | null, linesMax: number | null, options: PlotOptions): uPlot.Range.MinMax {
-  const [exemplars, isStacked] = [options.exemplarLayer()?.exemplars ?? [], options.layers() !== undefined];
-  const min = exemplars.reduce((least, { value }) => Math.min(least, value), linesMin ?? exemplars[0]?.value ?? 0);
-  const max = exemplars.reduce((most, { value }) => Math.max(most, value), linesMax ?? min);
+  const isStacked = options.layers() !== undefined;
+  const others = [
+    ...(options.exemplarLayer()?.exemplars.map(({ value }) => value) ?? []),
+    ...options.bands().flatMap((band) => (band ? [...band.mins, ...band.maxes] : [])),
+  ].filter((value) => value !== null);
+  const min = others.reduce((least, value) => Math.min(least, value), linesMin ?? others[0] ?? 0);
+  const max = others.reduce((most, value) => Math.max(most, value), linesMax ?? min);
   // uPlot would draw zeros, such as `up == 0`, on an axis up to 100.
   if (!min && !max) return [0, 1];
   // Layers can be compared only if the first one is whole.
@@ -147,9 +154,12 @@ export function makePlot(options: PlotOptions): uPlot {
           },
         ],
         init: [selectByFinger],
-        setCursor: [(plot) => options.onPoint(pointedIn(plot, options.layers(), options.exemplarLayer()))],
+        setCursor: [(plot) => options.onPoint(pointedIn(plot, options))],
         draw: [(plot) => options.exemplarLayer()?.draw(plot)],
-        drawAxes: [(plot) => fillLayers(plot, options.layers() ?? [], isDark)],
+        drawAxes: [
+          (plot) => fillLayers(plot, options.layers() ?? [], isDark),
+          (plot) => options.drawBands(plot, options.bands(), isDark),
+        ],
       },
     },
     plotData(options),
@@ -157,21 +167,23 @@ export function makePlot(options: PlotOptions): uPlot {
   );
 }
 
-function pointedIn(
-  plot: uPlot,
-  layers: readonly Layer[] | undefined,
-  exemplarLayer: ExemplarLayer | undefined,
-): Pointed | undefined {
+/** Within a band, its line counts as this near. So a peak tells whose it is, and another line can still be pointed at. */
+const bandReachPx = 8;
+
+function pointedIn(plot: uPlot, options: PlotOptions): Pointed | undefined {
   const { left = -1, top = 0, idx: index } = plot.cursor;
   if (left < 0 || typeof index !== 'number') return undefined;
+  const pointedValue = plot.posToVal(top, 'y');
   let line: number | undefined;
   let leastPx = Infinity;
   for (let series = 1; series < plot.series.length; series++) {
     const value = plot.data[series]?.[index];
     if (typeof value !== 'number' || !plot.series[series]?.show) continue;
-    const slice = layers?.[series - 1]?.[index];
-    const isInside = slice && covers(slice, plot.posToVal(top, 'y'));
-    const distancePx = isInside ? 0 : Math.abs(plot.valToPos(value, 'y') - top);
+    const slice = options.layers()?.[series - 1]?.[index];
+    const band = options.bands()[series - 1];
+    const isInBand = (band?.mins[index] ?? value) <= pointedValue && pointedValue <= (band?.maxes[index] ?? value);
+    const linePx = Math.abs(plot.valToPos(value, 'y') - top);
+    const distancePx = slice && covers(slice, pointedValue) ? 0 : isInBand ? Math.min(linePx, bandReachPx) : linePx;
     if (distancePx >= leastPx) continue;
     leastPx = distancePx;
     line = series - 1;
@@ -180,7 +192,7 @@ function pointedIn(
   return {
     index,
     line,
-    exemplar: exemplarLayer?.near(plot, left, top),
+    exemplar: options.exemplarLayer()?.near(plot, left, top),
     leftPx: offsetLeft + left,
     topPx: offsetTop + top,
   };

@@ -2,20 +2,22 @@
 import type { ComponentChildren, ComponentType } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import type { Unit } from '../../base/numbers.ts';
-import { parseValue, selectorOf, type Series } from '../../base/series.ts';
-import { stepAt, timesOf, type TimeWindow } from '../../base/time-window.ts';
+import { type Labels, parseValue, selectorOf, type Series } from '../../base/series.ts';
+import { stepAt, timesOf, type TimeWindow, wholeSteps } from '../../base/time-window.ts';
 import { formatDuration } from '../../base/time.ts';
 import { Caveat } from '../caveat.tsx';
+import type { Band, BandPainter } from '../graph/bands.ts';
 import type { ExemplarLayer } from '../graph/exemplars.ts';
 import { Graph } from '../graph/graph.tsx';
 import type { GraphLine } from '../graph/legend.tsx';
 import { Notice } from '../notice.tsx';
 import { countOf, Result } from './result.tsx';
-import { type RangeAsked, useRangeRun } from './range-run.ts';
+import { lookBackS } from './plain-selector.ts';
+import { type RangeAsked, type RangeFrame, useRangeRun } from './range-run.ts';
 import { type Outcome, type Run, samplesOf, seriesCount } from './runs.ts';
 
 /** Of one expression: beyond, lines can't be told apart, and drawing takes seconds. */
-const linesMax = 500;
+export const linesMax = 500;
 
 export interface ExemplarsProps {
   readonly run: Run<TimeWindow>;
@@ -25,6 +27,21 @@ export interface ExemplarsProps {
   readonly onLayer: (layer: ExemplarLayer | undefined) => void;
 }
 
+/** What has become known of the lines after they were drawn, by their keys. */
+export interface LineDetails {
+  readonly bands: ReadonlyMap<string, Band>;
+  /** Of the series that have no later sample. */
+  readonly endedKeys: ReadonlySet<string>;
+  readonly drawBands: BandPainter;
+}
+
+export interface StepsProps extends Pick<QueryGraphProps, 'refreshMs' | 'onPlain'> {
+  readonly run: Run<RangeFrame>;
+  readonly hidden: ReadonlySet<string>;
+  readonly isStacked: boolean;
+  readonly onDetails: (details: LineDetails | undefined) => void;
+}
+
 export interface QueryGraphProps extends RangeAsked {
   /** What to call the expressions, if not by their text. */
   readonly names?: readonly string[];
@@ -32,6 +49,12 @@ export interface QueryGraphProps extends RangeAsked {
   readonly isStacked?: boolean;
   /** Fetches the exemplars of the lines. Undefined: none are shown. */
   readonly Exemplars?: ComponentType<ExemplarsProps> | undefined;
+  /** Fetches what lies between the steps, and says what is drawn. Undefined only for a graph whose steps skip nothing. */
+  readonly Steps: ComponentType<StepsProps> | undefined;
+  /** Switches between all samples and PromQL's plain result. Undefined: there is no choice. */
+  readonly onPlain?: ((isPlain: boolean) => void) | undefined;
+  /** Stands above the graph, also above an empty one. */
+  notice?(run: Run<RangeFrame>): ComponentChildren;
   /** Leaves out the time before the first sample: of a node that has just begun. */
   readonly startsWithData?: boolean;
   /** Instead of a result without series. */
@@ -41,54 +64,60 @@ export interface QueryGraphProps extends RangeAsked {
   onZoom?(fromS: number, toS: number): void;
 }
 
+const noKeys: ReadonlySet<string> = new Set();
+
+/** Tells a line from the others, also after new samples have come. */
+export const lineKey = ({ badge }: Outcome, labels: Labels): string => `${badge ?? ''} ${selectorOf(labels)}`;
+
 export function QueryGraph(props: QueryGraphProps) {
-  const { unit = '', isStacked = false, startsWithData = false, empty, onZoom = () => undefined } = props;
   const loaded = useRangeRun(props, linesMax);
+  const outcomes = loaded.value?.outcomes ?? [];
+  const ofQuery = JSON.stringify(outcomes.map(({ expression }) => expression));
+  const [chosen, setChosen] = useState({ ofQuery, hidden: noKeys });
+  // The lines that were hidden may belong to an earlier query, and the only line that was shown may be missing in another range.
+  const leavesAny = outcomes.some((each) =>
+    each.series.some(({ metric }) => !chosen.hidden.has(lineKey(each, metric))),
+  );
+  const hidden = chosen.ofQuery === ofQuery && leavesAny ? chosen.hidden : noKeys;
   return (
     <Result
       loaded={loaded}
-      summary={({ outcomes }) => countOf(seriesCount(outcomes), 'series')}
+      summary={(run) => countOf(seriesCount(run.outcomes), 'series')}
       detail={({ frame }) => `with a step of ${formatDuration(frame.stepS)}`}
-      empty={empty}
+      empty={props.empty}
       whyEmpty={props.whyEmpty}
+      notice={(run) => props.notice?.(run)}
+      isShown={({ metric }, outcome) => hidden.size === 0 || !hidden.has(lineKey(outcome, metric))}
       samplesOf={(run) => samplesOf(run, props.names)}
     >
       {(run) => (
         <Lines
-          // The lines that were hidden belong to the earlier query.
-          key={JSON.stringify(run.outcomes.map(({ expression }) => expression))}
+          key={ofQuery}
+          {...props}
           run={run}
-          names={props.names}
-          unit={unit}
-          isStacked={isStacked}
-          Exemplars={props.Exemplars}
-          startsWithData={startsWithData}
-          onZoom={onZoom}
+          hidden={hidden}
+          onHide={(keys) => setChosen({ ofQuery, hidden: keys })}
         />
       )}
     </Result>
   );
 }
 
-interface LinesProps {
-  readonly run: Run<TimeWindow>;
-  readonly names: readonly string[] | undefined;
-  readonly unit: Unit;
-  readonly isStacked: boolean;
-  readonly Exemplars: QueryGraphProps['Exemplars'];
-  readonly startsWithData: boolean;
-  readonly onZoom: (fromS: number, toS: number) => void;
+interface LinesProps extends QueryGraphProps {
+  readonly run: Run<RangeFrame>;
+  readonly hidden: ReadonlySet<string>;
+  readonly onHide: (hidden: ReadonlySet<string>) => void;
 }
 
 /** With fewer, the axis of time would show fractions of a second. */
 const stepsShownMin = 15;
-const noKeys: ReadonlySet<string> = new Set();
 
-function Lines({ run, names, unit, isStacked, Exemplars, startsWithData, onZoom }: LinesProps) {
-  const [chosenHidden, setHidden] = useState(noKeys);
+function Lines(props: LinesProps) {
+  const { run, names, unit = '', isStacked = false, Exemplars, Steps, startsWithData, hidden } = props;
   const [exemplarLayer, setExemplarLayer] = useState<ExemplarLayer>();
+  const [details, setDetails] = useState<LineDetails>();
   const { timesS, lines } = useMemo(() => {
-    const all = { timesS: timesOf(run.frame), lines: linesOf(run, names) };
+    const all = { timesS: timesOf(run.frame), lines: linesOf(run, names, details) };
     if (!startsWithData) return all;
     const first = all.timesS.findIndex((_, index) => all.lines.some(({ values }) => typeof values[index] === 'number'));
     const from = Math.max(0, Math.min(first, all.timesS.length - stepsShownMin));
@@ -96,9 +125,11 @@ function Lines({ run, names, unit, isStacked, Exemplars, startsWithData, onZoom 
       timesS: all.timesS.slice(from),
       lines: all.lines.map((line) => ({ ...line, values: line.values.slice(from) })),
     };
-  }, [run, startsWithData]);
-  // The only line that was shown may be missing in another range.
-  const hidden = lines.every(({ key }) => chosenHidden.has(key)) ? noKeys : chosenHidden;
+  }, [run, startsWithData, details]);
+  const zoom = (fromS: number, toS: number): void => {
+    const isBanded = lines.some(({ band }) => band) || run.outcomes.some(({ askedAs }) => askedAs);
+    props.onZoom?.(...(isBanded ? wholeSteps(run.frame, fromS, toS) : ([fromS, toS] as const)));
+  };
   const label = `Graph of ${(names ?? run.outcomes.map(({ expression }) => expression)).join(' and ')}`;
   const hasHistograms = run.outcomes.some(({ series }) => series.some(({ histograms }) => histograms));
   return (
@@ -119,24 +150,43 @@ function Lines({ run, names, unit, isStacked, Exemplars, startsWithData, onZoom 
         isStacked={isStacked}
         hidden={hidden}
         exemplarLayer={exemplarLayer}
-        onHide={setHidden}
-        onZoom={onZoom}
-      />
+        drawBands={details?.drawBands}
+        onHide={props.onHide}
+        onZoom={zoom}
+      >
+        {Steps && (
+          <Steps
+            run={run}
+            hidden={hidden}
+            isStacked={isStacked}
+            refreshMs={props.refreshMs}
+            onDetails={setDetails}
+            onPlain={props.onPlain}
+          />
+        )}
+      </Graph>
       {Exemplars && <Exemplars run={run} lines={lines} hidden={hidden} unit={unit} onLayer={setExemplarLayer} />}
     </>
   );
 }
 
-function linesOf({ frame, outcomes }: Run<TimeWindow>, names: LinesProps['names']): GraphLine[] {
+function linesOf({ frame, outcomes }: Run<TimeWindow>, names: LinesProps['names'], details?: LineDetails): GraphLine[] {
   const stepsCount = timesOf(frame).length;
-  return outcomes.flatMap(({ expression, badge, series }, index) =>
-    series.map((each) => ({
-      key: `${badge ?? ''} ${selectorOf(each.metric)}`,
-      labels: each.metric,
-      name: names?.[index] ?? expression,
-      badge,
-      values: valuesOf(each, frame, stepsCount),
-    })),
+  // The last sample may be a whole step before the last value.
+  const ending = frame.stepS > lookBackS ? 'ended by' : 'ended';
+  return outcomes.flatMap((outcome, index) =>
+    outcome.series.map((each) => {
+      const key = lineKey(outcome, each.metric);
+      return {
+        key,
+        labels: each.metric,
+        name: names?.[index] ?? outcome.expression,
+        badge: outcome.badge,
+        values: valuesOf(each, frame, stepsCount),
+        band: details?.bands.get(key),
+        ending: details?.endedKeys.has(key) ? ending : undefined,
+      };
+    }),
   );
 }
 

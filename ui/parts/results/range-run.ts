@@ -2,6 +2,7 @@
 import { type Loaded, useLoaded } from '../../base/loaded.ts';
 import { nodeNowMs } from '../../base/node-api.ts';
 import { type TimeWindow, windowEndingAt, windowOf } from '../../base/time-window.ts';
+import { lastOfSteps } from './plain-selector.ts';
 import { type Run, runAll, withTail } from './runs.ts';
 
 export interface RangeAsked {
@@ -17,6 +18,16 @@ export interface RangeAsked {
   readonly runsCount?: number;
   /** Undefined: those that the user has chosen. */
   readonly tenant?: string | undefined;
+  /** True: plain selectors too get PromQL's result, which may skip samples and series. */
+  readonly isPlain?: boolean | undefined;
+}
+
+/** What a result was asked for. A page may show it while it asks for another. */
+export interface RangeFrame extends TimeWindow, Pick<RangeAsked, 'rangeS' | 'tenant' | 'isPlain'> {
+  /** Stays the same when the result is refreshed. */
+  readonly question: string;
+  /** True if the range ends now. */
+  readonly isLive: boolean;
 }
 
 /** These would mean something else in a query of its own for the tail. */
@@ -28,14 +39,16 @@ export function windowFor({ expressions, rangeS, endMs, stepS }: RangeAsked): Ti
 }
 
 /** `seriesMax`: of each expression. */
-export function useRangeRun(asked: RangeAsked, seriesMax: number): Loaded<Run<TimeWindow>> {
-  const { expressions, rangeS, endMs, stepS, refreshMs, runsCount, tenant } = asked;
+export function useRangeRun(asked: RangeAsked, seriesMax: number): Loaded<Run<RangeFrame>> {
+  const { expressions, rangeS, endMs, stepS, refreshMs, runsCount, tenant, isPlain } = asked;
+  const question = JSON.stringify([expressions, rangeS, endMs, stepS, runsCount, tenant, isPlain]);
   return useLoaded(
-    JSON.stringify([expressions, rangeS, endMs, stepS, runsCount, tenant]),
+    question,
     async (signal) => {
-      const frame = windowFor(asked);
+      const frame = { ...windowFor(asked), rangeS, tenant, isPlain, question, isLive: endMs === undefined };
+      const rewrite = (expression: string): string => (isPlain ? expression : lastOfSteps(expression, frame.stepS));
       const runOver = (start: number, end: number, limit: number) =>
-        runAll('query_range', expressions, { start, end, step: frame.stepS, limit }, signal, tenant);
+        runAll('query_range', expressions, { start, end, step: frame.stepS, limit }, signal, tenant, rewrite);
       // One follows the other, because a browser has few connections to a node, and pages need them for its state too.
       const outcomes = await runOver(frame.startS, frame.endS, seriesMax);
       // New series must not push the others out of the tail, because those would seem to have ended.

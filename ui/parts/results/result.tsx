@@ -5,7 +5,7 @@ import type { CsvSample } from '../../base/csv.ts';
 import type { Loaded } from '../../base/loaded.ts';
 import { shortNumber } from '../../base/numbers.ts';
 import { saveFile } from '../../base/save-file.ts';
-import { samplesIn } from '../../base/series.ts';
+import type { Series } from '../../base/series.ts';
 import { Caveat } from '../caveat.tsx';
 import { NotLoaded } from '../loaded-component.tsx';
 import { Annotations, FailureNotice, isPartial, Notice } from '../notice.tsx';
@@ -23,7 +23,11 @@ interface ResultProps<Frame> {
   readonly empty?: ComponentChildren;
   /** For an expression without series, beside others that have some or have failed. */
   readonly whyEmpty?: ((outcome: Outcome) => ComponentChildren) | undefined;
-  /** For a file to take along. */
+  /** Stands above the result, also above an empty one. */
+  notice?(run: Run<Frame>): ComponentChildren;
+  /** False for a series that the user has hidden, or has filtered out. */
+  readonly isShown?: ((series: Series, outcome: Outcome) => boolean) | undefined;
+  /** For a file to take along. The run has only the series that are shown. */
   samplesOf(run: Run<Frame>): readonly CsvSample[];
   children(run: Run<Frame>): ComponentChildren;
 }
@@ -53,6 +57,7 @@ export function Result<Frame>(props: ResultProps<Frame>) {
             )}
           </Fragment>
         ))}
+      {run && !error && props.notice?.(run)}
       {cut && <Caveat kind="cut">{cut}</Caveat>}
       {!run && isLoading && <p class="result-empty">Loading …</p>}
       {run && isEmpty && !error && <div class="result-empty">{empty ?? 'No series match.'}</div>}
@@ -70,7 +75,8 @@ export function Result<Frame>(props: ResultProps<Frame>) {
                 run={run}
                 cut={cut}
                 isCut={isCut}
-                samples={() => samplesOf(run)}
+                isShown={props.isShown}
+                samplesOf={(outcomes) => samplesOf({ ...run, outcomes })}
                 onMissing={() => setCsvMissing(true)}
               />
             )}
@@ -82,40 +88,51 @@ export function Result<Frame>(props: ResultProps<Frame>) {
   );
 }
 
-interface DownloadsProps {
+interface DownloadsProps extends Pick<ResultProps<unknown>, 'isShown'> {
   readonly run: Run<unknown>;
   readonly cut: string | undefined;
   readonly isCut: boolean;
-  readonly samples: () => readonly CsvSample[];
+  readonly samplesOf: (shown: readonly Outcome[]) => readonly CsvSample[];
   /** The code that writes CSV could not be loaded. */
   readonly onMissing: () => void;
 }
 
-/** CSV has no place for a remark, so the name of a file says that it lacks something. */
-function Downloads({ run: { outcomes }, cut, isCut, samples, onMissing }: DownloadsProps) {
-  const nameOf = (isFiltered: boolean): string =>
-    isCut || isFiltered || outcomes.some(({ failure }) => failure) ? 'query-partial' : 'query';
+/** Both files have the series that are shown. CSV has no place for a remark, so the name of a file says what it holds. */
+function Downloads({ run: { outcomes }, cut, isCut, isShown = () => true, samplesOf, onMissing }: DownloadsProps) {
+  const shown = outcomes.map((each) => ({ ...each, series: each.series.filter((series) => isShown(series, each)) }));
+  const shownCount = seriesCount(shown);
+  const isFiltered = shownCount < seriesCount(outcomes);
+  const name = [
+    'query',
+    ...(outcomes.some(({ askedAs }) => askedAs) ? ['last-of-each-step'] : []),
+    ...(isCut || isFiltered || outcomes.some(({ failure }) => failure) ? ['partial'] : []),
+  ].join('-');
   const saveCsv = async (): Promise<void> => {
     const csv = await import('../../base/csv.ts').catch(onMissing);
-    if (!csv) return;
-    const saved = samples();
-    const allCount = outcomes.flatMap(({ series }) => series).reduce((sum, each) => sum + samplesIn(each).length, 0);
-    saveFile(`${nameOf(saved.length < allCount)}.csv`, 'text/csv', csv.samplesCsv(saved));
+    if (csv) saveFile(`${name}.csv`, 'text/csv', csv.samplesCsv(samplesOf(shown)));
   };
   /** One element for each expression: the node's `data`, with the warnings about it. */
   const saveJson = (): void => {
-    const elements = outcomes.map(({ data, warnings: ofNode }) => {
-      const warnings = cut ? [...ofNode, cut] : ofNode;
-      return data ? { ...data, ...(warnings.length > 0 && { warnings }) } : null;
+    const elements = shown.map(({ data, series, askedAs, warnings: ofNode }) => {
+      const isScalar = data?.resultType === 'scalar' || data?.resultType === 'string';
+      if (!data || (isScalar && series.length === 0)) return null;
+      const warnings = [...ofNode, ...(cut ? [cut] : []), ...(isFiltered ? ['Only the series that were shown.'] : [])];
+      return {
+        ...data,
+        ...(!isScalar && { result: series }),
+        query: askedAs,
+        ...(warnings.length > 0 && { warnings }),
+      };
     });
-    saveFile(`${nameOf(false)}.json`, 'application/json', JSON.stringify(elements));
+    saveFile(`${name}.json`, 'application/json', JSON.stringify(elements));
   };
   return (
     <>
+      {isFiltered && <span>Save the {countOf(shownCount, 'series')} shown as</span>}
       <button type="button" class="quiet" onClick={() => void saveCsv()}>
         CSV
       </button>
-      <button type="button" class="quiet" title="The whole response" onClick={saveJson}>
+      <button type="button" class="quiet" onClick={saveJson}>
         JSON
       </button>
     </>

@@ -1,10 +1,19 @@
 // Sends PromQL expressions to the node, all at once. One that fails does not take the others along.
 import type { CsvSample } from '../../base/csv.ts';
-import { ApiFailure, askByForm, evenIfPartial, type Parameters, truncatedWarning } from '../../base/node-api.ts';
+import {
+  ApiFailure,
+  askByForm,
+  evenIfPartial,
+  type Parameters,
+  tenantHeaders,
+  truncatedWarning,
+} from '../../base/node-api.ts';
 import { type QueryData, samplesIn, selectorOf, type Series, seriesOf, valueText } from '../../base/series.ts';
 
 export interface Outcome {
   readonly expression: string;
+  /** The query that the node has answered, if that is not the expression. */
+  readonly askedAs?: string;
   /** Letter of the expression; undefined where it is the only one. */
   readonly badge: string | undefined;
   readonly series: readonly Series[];
@@ -58,7 +67,7 @@ async function outcomeOf(
       path,
       { query: expression, ...evenIfPartial, ...parameters },
       signal,
-      tenant ? { 'x-scope-orgid': tenant } : {},
+      tenantHeaders(tenant),
     );
     const placed = (text: string): string => withCharacterColumns(text, expression);
     const annotations = { warnings: warnings.map(placed), infos: infos.map(placed) };
@@ -69,18 +78,28 @@ async function outcomeOf(
   }
 }
 
-/** Throws the failure that all expressions share, so that it is tried again where that may help. */
+/**
+ * `rewrite` gives the query for an expression. Throws the failure that all expressions share, so that it is tried again where that may
+ * help.
+ */
 export async function runAll(
   path: 'query' | 'query_range',
   expressions: readonly string[],
   parameters: Parameters,
   signal: AbortSignal,
   tenant?: string,
+  rewrite = (expression: string): string => expression,
 ): Promise<Outcome[]> {
   const outcomes = await Promise.all(
-    expressions.map((expression, index) =>
-      outcomeOf(path, expression, badgeOf(index, expressions.length), parameters, signal, tenant),
-    ),
+    expressions.map(async (expression, index) => {
+      const ask = (query: string) =>
+        outcomeOf(path, query, badgeOf(index, expressions.length), parameters, signal, tenant);
+      const askedAs = rewrite(expression);
+      const outcome = await ask(askedAs);
+      if (askedAs === expression) return outcome;
+      // The position of a mistake must be one in the text that the user has written.
+      return outcome.failure?.type === 'bad_data' ? ask(expression) : { ...outcome, expression, askedAs };
+    }),
   );
   const [first] = outcomes;
   if (first?.failure && outcomes.every(({ failure }) => failure?.message === first.failure?.message))
