@@ -1,10 +1,11 @@
 // Pushed samples in any order, on their way to real receivers: a Timbala without limits, one with limits, and a strict Prometheus.
 import assert from 'node:assert/strict';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type { ProblemsPage } from '../../src/api/index.ts';
-import { dayMs, minuteMs, secondMs } from '../../src/base/index.ts';
+import { dayMs, mib, minuteMs, secondMs } from '../../src/base/index.ts';
+import { queueDirectory } from '../../src/forward/queue/index.ts';
 import { timbala, write } from '../backups/support.ts';
 import { oneSample, until } from '../fixtures/server/node.ts';
 import { dataAt, scratchFolder } from '../scrape/support.ts';
@@ -14,6 +15,7 @@ import { ServerProcess } from '../support/processes.ts';
 import { PrometheusApi } from '../support/prometheus-api.ts';
 import { testRandom } from '../support/seeds.ts';
 import { findPrometheus, startPrometheus, startTimbala, timbalaLaunch } from '../support/servers.ts';
+import { onSmallDisk, withoutMounts } from '../support/small-disk.ts';
 import { forwarding } from './site.ts';
 
 const prometheus = findPrometheus(2);
@@ -43,6 +45,13 @@ async function samplesAt(url: string): Promise<Set<string>> {
     ),
   );
 }
+
+/** A file may be removed meanwhile. */
+const bytesIn = (folder: string): number =>
+  readdirSync(folder).reduce(
+    (sum, name) => sum + (statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0),
+    0,
+  );
 
 const statusAt = (url: string) => dataAt<ProblemsPage>(url, 'status/problems');
 const statusText = async (url: string): Promise<string> => JSON.stringify((await statusAt(url)).problems);
@@ -132,29 +141,50 @@ test(
   },
 );
 
-test('a loop of two nodes through Prometheus shows on Status, and its queue stays small', { skip }, async (t) => {
-  const folder = scratchFolder();
-  const ports = [await freePort(), await freePort()];
-  const urls = ports.map((port) => `http://127.0.0.1:${port}`);
-  const config = JSON.stringify({
-    storage: { tsdb: { out_of_order_time_window: '1h' } },
-    remote_write: urls.map((url) => ({ url: `${url}/api/v1/write`, queue_config: { batch_send_deadline: '2s' } })),
-  });
-  const relay = await kept(
-    t,
-    startPrometheus({ directory: join(folder, 'relay'), binary: prometheus?.path ?? '', config }),
-  );
-  for (const port of ports)
-    await kept(t, startTimbala({ directory: join(folder, `${port}`), port, config: configOf({ relay: relay.url }) }));
-  const [url = ''] = urls;
-  for (const laterMs of [0, 1]) await write(url, oneSample({ __name__: 'm', job: 'shop' }, Date.now() + laterMs, 1));
-  await until(async () => (await statusText(url)).includes('end that loop'), 'Status names the loop');
-  const queueBytes = Number(
-    /^timbala_forward_queue_bytes (\S+)/m.exec(await (await fetch(`${url}/metrics`)).text())?.[1],
-  );
-  assert.ok(queueBytes < 2 ** 26, `${queueBytes}`);
-  assert.equal((await samplesAt(url)).size, 2);
-});
+test(
+  'a loop of two nodes through Prometheus shows on Status, and fills no disk beyond the limit of the queue',
+  { skip: skip || withoutMounts },
+  async (t) => {
+    const folder = scratchFolder();
+    const diskBytes = 300 * mib;
+    const queueBytesMax = diskBytes / 20;
+    const ports = [await freePort(), await freePort()];
+    const config = JSON.stringify({
+      storage: { tsdb: { out_of_order_time_window: '1h' } },
+      remote_write: ports.map((port) => ({
+        url: `http://127.0.0.1:${port}/api/v1/write`,
+        queue_config: { batch_send_deadline: '2s' },
+      })),
+    });
+    const relay = await kept(
+      t,
+      startPrometheus({ directory: join(folder, 'relay'), binary: prometheus?.path ?? '', config }),
+    );
+    const startNode = async (port: number) => {
+      const directory = join(folder, `${port}`);
+      const launch = await timbalaLaunch({ directory, port, config: configOf({ relay: relay.url }) });
+      const node = await kept(t, ServerProcess.start(onSmallDisk(launch, directory, diskBytes)));
+      return { url: node.url, queue: `/proc/${node.pid}/root${directory}/data/${queueDirectory}` };
+    };
+    const [{ url, queue } = assert.fail()] = await Promise.all(ports.map(startNode));
+
+    const seriesCount = 2000;
+    for (const timeMs of [Date.now() - 1, Date.now()]) {
+      const sampleOf = (_: unknown, id: number) => oneSample({ __name__: `m${id}`, job: 'shop' }, timeMs, 1);
+      await write(url, ...Array.from({ length: seriesCount }, sampleOf));
+    }
+    let peakBytes = 0;
+    const says = (words: string) => async () => {
+      peakBytes = Math.max(peakBytes, bytesIn(queue));
+      return (await statusText(url)).includes(words);
+    };
+    // Each turn doubles the samples that are under way, so the queue overflows.
+    await until(says('the queue was full'), 'Status lists a gap');
+    await until(says('end that loop'), 'Status names the loop');
+    assert.ok(peakBytes > queueBytesMax / 2 && peakBytes <= queueBytesMax, `${peakBytes}`);
+    assert.equal((await samplesAt(url)).size, 2 * seriesCount);
+  },
+);
 
 test('a cluster warns of a strict receiver, and lists the backlog of a removed member', { skip }, async (t) => {
   const folder = scratchFolder();

@@ -1,8 +1,7 @@
 // Pushed samples in the shipped program: between two sites, through a stop, with a full queue, and back to the last release.
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { type IncomingMessage, request as post } from 'node:http';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -24,10 +23,8 @@ import { lastReleaseVersion, release } from '../support/last-release.ts';
 import { freePorts } from '../support/ports.ts';
 import { type LaunchOptions, ServerProcess } from '../support/processes.ts';
 import { timbalaLaunch } from '../support/servers.ts';
+import { onSmallDisk, withoutMounts } from '../support/small-disk.ts';
 import { forwarding } from './site.ts';
-
-const withoutMounts =
-  spawnSync('unshare', ['-rm', 'true']).status !== 0 && 'SKIPPED, NOT PROVED: unshare cannot make a mount namespace';
 
 async function start(t: Ending, launch: LaunchOptions): Promise<ServerProcess> {
   const node = await ServerProcess.start(launch);
@@ -125,10 +122,7 @@ test(
     const config = JSON.stringify(file(true));
     const launch = await timbalaLaunch({ directory, config, extraArguments: [`--memory=${memoryBytes / mib}MiB`] });
     // The queue takes a twentieth of this disk.
-    mkdirSync(join(directory, 'data'));
-    const mounting = `mount -t tmpfs -o size=400m tmpfs '${join(directory, 'data')}' && exec "$@"`;
-    const commandArguments = ['-rm', 'sh', '-c', mounting, 'sh', launch.command, ...launch.commandArguments];
-    const node = await start(t, { ...launch, command: 'unshare', commandArguments });
+    const node = await start(t, onSmallDisk(launch, directory, 400 * mib));
     const startMs = Date.now() - 2 * hourMs;
     const { bodies, samplesCount } = prepareLoad({ ...loadDefaults, targetsCount: 50, startMs, durationMs: hourMs });
     // It throws if a write fails.
