@@ -5,6 +5,7 @@
 // a signature of its own address, which the node refuses. If it has taken the node's own address while the node was down, it gets a
 // signature by a secret that the next start replaces. So the node must write the secret only once it listens. The credential needs no
 // time, and so works with any clock: nobody but the node receives one that is valid.
+import { plainHost } from '../base/index.ts';
 import type { Hashes, SocketAddress } from '../ports/index.ts';
 import { Signer } from './cookies.ts';
 
@@ -15,8 +16,7 @@ export const dataDirectoryPath = '/-/data-directory';
 /** It differs from the prefix of tokens, so that a node takes a command behind a proxy for an anonymous client. */
 export const localCredentialPrefix = 'timbala-local:';
 
-/** A socket for both families has IPv4 addresses in the form of IPv6. */
-const textOf = ({ host, port }: SocketAddress): string => `${host.replace(/^::ffff:(?=\d+\.)/, '')} ${port}`;
+const textOf = ({ host, port }: SocketAddress): string => `${plainHost(host)} ${port}`;
 
 export class LocalCredentials {
   readonly #signer: Signer;

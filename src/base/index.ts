@@ -29,7 +29,16 @@ export { shellWord } from './shell.ts';
 export { checked, runWithoutPause, uncounted, type Steps } from './steps.ts';
 export { tableRows } from './table.ts';
 export { type Attributes, Span, Trace } from './trace.ts';
-export { hiddenText, isLoopback, isPublicParameter, maskedQuery, maskedUrl, proxyUrlForm, proxyUrlOf } from './urls.ts';
+export {
+  hiddenText,
+  isLoopback,
+  isPublicParameter,
+  maskedQuery,
+  maskedUrl,
+  plainHost,
+  proxyUrlForm,
+  proxyUrlOf,
+} from './urls.ts';
 export * from './units.ts';
 export { remembering } from './remembering.ts';
 export { hasWords, wordsOf } from './word-search.ts';

@@ -43,4 +43,7 @@ export function proxyUrlOf(text: string): URL | undefined {
     : undefined;
 }
 
+/** A socket for both families has IPv4 addresses in the form of IPv6, as ::ffff:a.b.c.d. This gives them as a.b.c.d. */
+export const plainHost = (host: string): string => host.replace(/^::ffff:(?=\d+\.)/, '');
+
 export const isLoopback = (host: string): boolean => /^(?:localhost|::1|(?:::ffff:)?127(?:\.\d+){3})$/i.test(host);

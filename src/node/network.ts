@@ -3,7 +3,7 @@ import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { connect, createServer, isIP, isIPv6, type Server, type Socket as TcpSocket } from 'node:net';
 import { once } from 'node:events';
 import type { TLSSocket } from 'node:tls';
-import { discard, errorMessage, reportIfBug, TimbalaError } from '../base/index.ts';
+import { discard, errorMessage, plainHost, reportIfBug, TimbalaError } from '../base/index.ts';
 import type {
   DatagramHandlers,
   DatagramSocket,
@@ -69,9 +69,6 @@ function streamFailure(
     cause,
   });
 }
-
-/** A socket for both families returns IPv4 addresses as ::ffff:a.b.c.d. Peers use the form a.b.c.d. */
-const plainHost = (host: string): string => (host.startsWith('::ffff:') ? host.slice(7) : host);
 
 class UdpDatagrams implements DatagramSocket {
   readonly #socket: UdpSocket;

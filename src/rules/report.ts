@@ -6,6 +6,7 @@ import { defaultTenant } from '../model/index.ts';
 import { formatSampleValue } from '../promql/numbers/index.ts';
 import type { Alert } from './alerts.ts';
 import type { Rule } from './definitions.ts';
+import { firstOfMany } from './first-of-many.ts';
 import type { GroupRunner } from './runner.ts';
 
 /** Go's zero time. */
@@ -134,44 +135,34 @@ export function failingRulesOf(
 
 /** A sentence about the groups that keep missing evaluations on this node, unless their rules fail too. */
 export function lastingOverruns(runners: readonly GroupRunner[], nowMs: number): string[] {
-  const [first, ...others] = runners.filter(
-    (runner) => runner.overrunsCount >= failuresCountMin && failingRulesOf(runner, nowMs).length === 0,
-  );
-  if (!first) return [];
-  const subject =
-    others.length === 0
-      ? 'A group keeps missing evaluations. It is'
-      : `${others.length + 1} groups keep missing evaluations. The first is`;
-  const { group, intervalMs } = first.group;
-  const takenS = Math.ceil((first.last?.durationMs ?? 0) / secondMs);
-  return [`${subject} ${JSON.stringify(group)}, which takes ${takenS} s at an interval of ${intervalMs / secondMs} s.`];
+  const overrunning = runners
+    .filter((runner) => runner.overrunsCount >= failuresCountMin && failingRulesOf(runner, nowMs).length === 0)
+    .map(({ group: { group, intervalMs }, last }) => {
+      const takenSeconds = Math.ceil((last?.durationMs ?? 0) / secondMs);
+      return `${JSON.stringify(group)}, which takes ${takenSeconds} s at an interval of ${intervalMs / secondMs} s`;
+    });
+  return firstOfMany(overrunning, 'A group keeps missing evaluations', 'groups keep missing evaluations');
 }
+
+const ruleText = ({ name }: Rule, { group }: GroupRunner, trouble: string): string =>
+  `${JSON.stringify(name)} in the group ${JSON.stringify(group.group)}: ${trouble}`;
 
 /** A sentence about the rules that keep failing on this node, if there are any. */
 export function lastingFailures(runners: readonly GroupRunner[], nowMs: number): string[] {
   const failing = runners.flatMap((runner) =>
-    failingRulesOf(runner, nowMs).map(
-      ([{ name }, error]) => `${JSON.stringify(name)} in the group ${JSON.stringify(runner.group.group)}: ${error}`,
-    ),
+    failingRulesOf(runner, nowMs).map(([rule, error]) => ruleText(rule, runner, error)),
   );
-  const [first, ...others] = failing;
-  const subject =
-    others.length === 0 ? 'A rule keeps failing. It is' : `${failing.length} rules keep failing. The first is`;
-  return first === undefined ? [] : [`${subject} ${first}.`];
+  return firstOfMany(failing, 'A rule keeps failing', 'rules keep failing');
 }
 
 /** A sentence about the rules that this node has lately evaluated without some series of deltas, if there are any. */
 export function rulesWithoutDeltas(runners: readonly GroupRunner[], nowMs: number): string[] {
-  const [first, ...others] = runners.flatMap(({ group, evaluator }) =>
-    group.rules.flatMap((rule) => {
-      const { warning, slotMs = 0 } = evaluator.outcomeOf(rule) ?? {};
-      const isRecent = nowMs - slotMs <= Math.max(lastingMsMin, 2 * group.intervalMs);
-      return warning && isRecent
-        ? `${JSON.stringify(rule.name)} in the group ${JSON.stringify(group.group)}: ${warning}`
-        : [];
+  const ignoring = runners.flatMap((runner) =>
+    runner.group.rules.flatMap((rule) => {
+      const { warning, slotMs = 0 } = runner.evaluator.outcomeOf(rule) ?? {};
+      const isRecent = nowMs - slotMs <= Math.max(lastingMsMin, 2 * runner.group.intervalMs);
+      return warning && isRecent ? ruleText(rule, runner, warning) : [];
     }),
   );
-  const subject =
-    others.length === 0 ? 'A rule ignores deltas. It is' : `${others.length + 1} rules ignore deltas. The first is`;
-  return first === undefined ? [] : [`${subject} ${first}.`];
+  return firstOfMany(ignoring, 'A rule ignores deltas', 'rules ignore deltas');
 }

@@ -2,6 +2,7 @@
 import { mayHaveWholeBound, wholeBoundsIn } from '../promql/index.ts';
 import { parseExpression } from '../promql/parse/index.ts';
 import type { Rule, RuleGroup } from './definitions.ts';
+import { firstOfMany } from './first-of-many.ts';
 
 /** For each such rule the reason and the remedy. `rules`: all of one tenant. */
 export function wholeBoundHazards(rules: readonly Rule[]): Map<Rule, string> {
@@ -28,11 +29,7 @@ export function wholeBoundHazards(rules: readonly Rule[]): Map<Rule, string> {
 /** A sentence about such rules, if there are any. */
 export function rulesWithWholeBounds(groups: readonly Pick<RuleGroup, 'tenant' | 'rules'>[]): string[] {
   const byTenant = Map.groupBy(groups, ({ tenant }) => tenant).values();
-  const [first, ...others] = byTenant.flatMap((own) => wholeBoundHazards(own.flatMap(({ rules }) => rules)));
-  if (!first) return [];
-  const subject =
-    others.length === 0
-      ? 'A rule can find nothing. It is'
-      : `${others.length + 1} rules can find nothing. The first is`;
-  return [`${subject} ${JSON.stringify(first[0].name)}: ${first[1]}.`];
+  const hazards = byTenant.flatMap((own) => wholeBoundHazards(own.flatMap(({ rules }) => rules)));
+  const described = Array.from(hazards, ([{ name }, hazard]) => `${JSON.stringify(name)}: ${hazard}`);
+  return firstOfMany(described, 'A rule can find nothing', 'rules can find nothing');
 }

@@ -2,7 +2,7 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { minuteMs, secondMs } from '../../base/index.ts';
+import { minuteMs, plainHost, secondMs } from '../../base/index.ts';
 
 export const timeLimits = {
   /** For a new connection to begin a request. */
@@ -16,8 +16,7 @@ export const timeLimits = {
   keepAliveMs: 11 * minuteMs,
 } as const;
 
-/** A socket for both families returns IPv4 addresses in the form of IPv6. */
-export const clientAddressOf = (socket: Socket): string => socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '') ?? '';
+export const clientAddressOf = (socket: Socket): string => plainHost(socket.remoteAddress ?? '');
 
 export const hasVerifiedCertificate = (socket: Socket): boolean => (socket as Partial<TLSSocket>).authorized === true;
 

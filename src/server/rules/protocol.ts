@@ -1,5 +1,5 @@
 // The messages between the main thread and the rules worker.
-import type { BackfillPart, PreviewedPart } from '../../api/index.ts';
+import type { BackfillPart, PreviewedPart, Problem } from '../../api/index.ts';
 import type { DocumentChange } from '../../documents/index.ts';
 import type { PlainSelector, Tenants, SiteWork } from '../../model/index.ts';
 import type { HttpAnswer } from '../../ports/index.ts';
@@ -55,14 +55,8 @@ export type RulesHandlers = {
   readonly report: (argument: { readonly isForPeer: boolean }) => string;
   readonly ruleState: (order: RuleStateOrder) => Promise<HttpAnswer>;
   readonly metrics: () => MetricFamily[];
-  /** What is wrong on this node, as sentences. They name only the rules of these tenants. */
-  readonly troubles: (tenants: Tenants) => string[];
-  /** The same for rules that leave out series of deltas. */
-  readonly ignoredDeltas: (tenants: Tenants) => string[];
-  /** The same for rules that select a bound as Prometheus 2 spells it, if this node scrapes. */
-  readonly wholeBounds: (tenants: Tenants) => string[];
-  /** A sentence about the groups that keep missing evaluations, if there are any. */
-  readonly overruns: (tenants: Tenants) => string[];
+  /** What is wrong on this node. They name only the rules of these tenants. */
+  readonly problems: (tenants: Tenants) => Problem[];
   readonly delivery: (tenants: Tenants) => AlertDelivery;
   /** Whether these tenants have a group for which no query offset is set. */
   readonly usesUsualOffset: (tenants: Tenants) => boolean;
@@ -88,3 +82,5 @@ export type RulesListener = {
   readonly forward: ForwardIntake['take'];
   readonly duty: (partition: number) => Duty | undefined;
 };
+
+export const retriedRemedy = 'Fix the cause; the log has more. The node retries automatically.';
