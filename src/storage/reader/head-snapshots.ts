@@ -2,6 +2,16 @@
 // small query. So the thread keeps its last snapshot while the board shows the same shape, and reads the figures and outlines of the
 // active generation itself (head/head-board.ts). It asks only if a write comes in between.
 //
+// A query must see every write that was acknowledged before it began. Three rules make a kept snapshot as good as a fresh one.
+//
+// - It is used only while the shape is its own. Otherwise a flush could open a new generation, a write to that could be acknowledged, and
+//   the next query would look only at the old one. The ingester also sends `outdated`, but that message may wait behind the query. So it
+//   only frees memory early, and the board decides.
+// - Its figures are read again for each query. A generation that ended at 12:00 when the snapshot was taken may have got a sample of 12:01
+//   since. With the old figures, a query for that minute would pass over it.
+// - The ingester hears of its release only after its last user. A flush gives the memory of a generation to new samples, so a query that
+//   was still reading would decode the chunks of other series.
+//
 // No snapshot is kept while a generation is being flushed. So keeping never delays the memory that a flush frees.
 import { hasCode, RpcPeer, type Served } from '../../base/index.ts';
 import type { Channel } from '../../ports/index.ts';
