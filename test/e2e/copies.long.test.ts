@@ -5,6 +5,7 @@ import { cpSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, afterEach, before, test } from 'node:test';
 import { hourMs, minuteMs } from '../../src/base/index.ts';
+import { askApi, nodeAt } from '../../src/client/index.ts';
 import type { ClusterStatusPage } from '../../src/server/index.ts';
 import { oneSample, postWrite, until, writeBody } from '../fixtures/server/node.ts';
 import { command, Shell } from '../support/documented-commands.ts';
@@ -22,8 +23,9 @@ let originalId = '';
 const originalNode = (): LocalNode => original.nodes[0] ?? assert.fail('no node');
 
 const post = (url: string, path: string): Promise<Response> => fetch(`${url}/api/v1/admin/${path}`, { method: 'POST' });
-const deleteOrders = async (url: string): Promise<void> =>
-  assert.equal((await post(url, 'tsdb/delete_series?match[]=orders_total')).status, 204);
+/** As a command on the node's machine, which is an admin by the secret in the data directory. */
+const deleteOrders = (url: string): Promise<void> =>
+  askApi(nodeAt(url), 'admin/tsdb/delete_series', new URLSearchParams({ 'match[]': 'orders_total' }));
 
 async function statusOf(url: string): Promise<ClusterStatusPage | undefined> {
   return (await new PrometheusApi(url).get<ClusterStatusPage>('status/cluster', {}).catch(() => undefined))?.data;

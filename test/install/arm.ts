@@ -46,7 +46,11 @@ test('ARM64 and x86-64 read the data files and the WAL of each other, and give t
   run(repositoryRoot, `npm run release -- --trial ${join(folder, 'release')} arm64`);
   run(folder, `tar -xzf ${globSync(join(folder, 'release/*-linux-arm64.tar.gz')).join()} --strip-components=1`);
   const launch = (...program: string[]): Promise<InstalledNode> =>
-    start(folder, [...program, '--data-directory=data', '--memory=1GiB'], shellEnvironment({ XDG_CACHE_HOME: folder }));
+    start(
+      folder,
+      [...program, '--data-directory=data', '--memory=1GiB', '--allow-anonymous=admin'],
+      shellEnvironment({ XDG_CACHE_HOME: folder }),
+    );
   const onIntel = () => launch(process.execPath, join(repositoryRoot, 'scripts/timbala.mjs'));
   const onArm = () => launch('qemu-aarch64', '-L', '/usr/aarch64-linux-gnu', join(folder, 'timbala'));
 

@@ -89,7 +89,11 @@ test('the .deb is installed on a data disk, upgraded and removed, and the data s
 
   // Root puts a snapshot back, on a directory that can't be moved.
   await ready(machine);
-  machine.shell(`${command('curl -X POST http://localhost:9080/api/v1/admin/tsdb/snapshot')}; mkdir -p /mnt/backup`);
+  const snapshot = [
+    command('timbala token create snapshots'),
+    command('curl -X POST -H "Authorization: Bearer $(cat snapshots.token)"'),
+  ];
+  machine.shell(['cd /tmp', ...snapshot, 'mkdir -p /mnt/backup'].join(' && '));
   machine.shell('cp -r /var/lib/timbala/snapshots/* /mnt/backup/timbala');
   await write(machine, 'undone');
   const restoring = [
