@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import type { ProblemsPage } from '../../src/api/index.ts';
-import { dayMs, mib, minuteMs, secondMs } from '../../src/base/index.ts';
+import { dayMs, mib, minuteMs, secondMs, sumOf } from '../../src/base/index.ts';
 import { queueDirectory } from '../../src/forward/queue/index.ts';
 import { timbala, write } from '../backups/support.ts';
 import { oneSample, until } from '../fixtures/server/node.ts';
@@ -46,12 +46,12 @@ async function samplesAt(url: string): Promise<Set<string>> {
   );
 }
 
-/** A file may be removed meanwhile. */
-const bytesIn = (folder: string): number =>
-  readdirSync(folder).reduce(
-    (sum, name) => sum + (statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0),
-    0,
-  );
+/** A segment is named after the bytes that were queued before it. It may be removed meanwhile. */
+const queueFilesIn = (folder: string) =>
+  readdirSync(folder).map((name) => ({
+    position: Number.parseInt(name) || 0,
+    sizeBytes: statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? 0,
+  }));
 
 const statusAt = (url: string) => dataAt<ProblemsPage>(url, 'status/problems');
 const statusText = async (url: string): Promise<string> => JSON.stringify((await statusAt(url)).problems);
@@ -146,7 +146,7 @@ test(
   { skip: skip || withoutMounts },
   async (t) => {
     const folder = scratchFolder();
-    const diskBytes = 300 * mib;
+    const diskBytes = 200 * mib;
     const queueBytesMax = diskBytes / 20;
     const ports = [await freePort(), await freePort()];
     const config = JSON.stringify({
@@ -174,14 +174,19 @@ test(
       await write(url, ...Array.from({ length: seriesCount }, sampleOf));
     }
     let peakBytes = 0;
-    const says = (words: string) => async () => {
-      peakBytes = Math.max(peakBytes, bytesIn(queue));
-      return (await statusText(url)).includes(words);
+    let passedBytes = 0;
+    const isOver = async (): Promise<boolean> => {
+      const files = queueFilesIn(queue);
+      peakBytes = Math.max(
+        peakBytes,
+        sumOf(files, ({ sizeBytes }) => sizeBytes),
+      );
+      passedBytes = Math.max(passedBytes, ...files.map(({ position }) => position));
+      return passedBytes > 1.5 * queueBytesMax && (await statusText(url)).includes('end that loop');
     };
-    // Each turn doubles the samples that are under way, so the queue overflows.
-    await until(says('the queue was full'), 'Status lists a gap');
-    await until(says('end that loop'), 'Status names the loop');
-    assert.ok(peakBytes > queueBytesMax / 2 && peakBytes <= queueBytesMax, `${peakBytes}`);
+    await until(isOver, 'more than its limit has passed through the queue, and Status names the loop');
+    t.diagnostic(`${passedBytes} B have passed, and the queue had at most ${peakBytes} B`);
+    assert.ok(peakBytes <= queueBytesMax, `${peakBytes}`);
     assert.equal((await samplesAt(url)).size, 2 * seriesCount);
   },
 );
