@@ -1,4 +1,5 @@
 // What `timbala compare --prometheus` costs against a real Prometheus with the same blocks, and how that grows with series and days.
+// The import before it is measured once, to show the same growth.
 import { join } from 'node:path';
 import { dayMs, mib, minuteMs, present, timeText } from '../src/base/index.ts';
 import { removeDirectory } from '../test/support/processes.ts';
@@ -31,16 +32,19 @@ export async function benchProof(options: BenchOptions, prometheus: string | und
       // Its compactions would count as work for the proof.
       extraArguments: ['--storage.tsdb.max-block-duration=2h'],
     });
+    const add = (what: string, unit: string, value: number) =>
+      measurements.add(`I5 ${name}: ${what}`, unit, 'timbala', value);
     try {
-      await runCommand(repositoryRoot, ['import', blocks, `--http-addr=${node.url}`]);
+      const startSeconds = node.cpuSeconds();
+      const importer = await runCommand(repositoryRoot, ['import', blocks, `--http-addr=${node.url}`]);
       await node.quiet(minuteMs);
+      add('CPU time of the import', 's', importer.cpuSeconds + node.cpuSeconds() - startSeconds);
+      add('memory of the import', 'MiB', importer.peakBytes / mib);
       const range = [`--start=${timeText(startMs)}`, `--end=${startMs + daysCount * dayMs - 1}`];
       for (let round = 0; round < options.rounds; round++) {
         const nodeBefore = node.cpuSeconds();
         const serverBefore = server.cpuSeconds();
         const command = await runCommand(repositoryRoot, ['compare', `--prometheus=${server.url}`, node.url, ...range]);
-        const add = (what: string, unit: string, value: number) =>
-          measurements.add(`I5 ${name}: ${what}`, unit, 'timbala', value);
         add('CPU time of the command and the node', 's', command.cpuSeconds + node.cpuSeconds() - nodeBefore);
         add('CPU time of Prometheus', 's', server.cpuSeconds() - serverBefore);
         add('memory of the command', 'MiB', command.peakBytes / mib);
