@@ -104,7 +104,8 @@ export function overloaded(plan: OverloadPlan): Fault {
       journal.begin(`overload: ${name}`);
       const writesPerSecond = offerMargin * overloadFactor * capacity;
       const outcome = await offer(stage, surge, { connectionsCount, durationMs, writesPerSecond });
-      const [sent, stored] = [outcome.sentPerSecond / capacity, outcome.storedPerSecond / capacity];
+      const sent = (outcome.sentWhileRefusingPerSecond ?? outcome.sentPerSecond) / capacity;
+      const stored = outcome.storedPerSecond / capacity;
       journal.note(`of their capacity, the members were sent ${percent(sent)}, and stored ${percent(stored)}`);
       if (stored < storedShareMin) journal.violated(`less than ${percent(storedShareMin)} was stored`);
       if (sent < overloadFactor && connectionsCount > heldBackConnectionsMax)

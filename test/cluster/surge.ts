@@ -33,6 +33,8 @@ export interface Offer {
 /** Rates count only what happened within the duration of the offer. */
 export interface Outcome {
   readonly sentPerSecond: number;
+  /** From the first refusal on. Until then the members hold back all connections on purpose, because a burst is no overload. */
+  readonly sentWhileRefusingPerSecond: number | undefined;
   readonly storedPerSecond: number;
   readonly refusedCount: number;
   /** The answers of requests that were neither acknowledged nor refused at the door. */
@@ -98,7 +100,11 @@ export class Surge {
     const startedMs = performance.now();
     const elapsedMs = (): number => performance.now() - startedMs;
     const failures: string[] = [];
-    let [turnsCount, sentCount, storedCount, refusedCount] = [0, 0, 0, 0];
+    let turnsCount = 0;
+    let sentCount = 0;
+    let storedCount = 0;
+    let refusedCount = 0;
+    let firstRefusal: { readonly atMs: number; readonly sentCount: number } | undefined;
     const sendInTurn = async ({ url, index }: FleetNode): Promise<void> => {
       const connection = new BareConnection(url);
       for (;;) {
@@ -113,8 +119,10 @@ export class Surge {
         sentCount++;
         const answer = await this.#send(connection, metric, number);
         if (answer === 'stored') storedCount += Number(elapsedMs() <= durationMs);
-        else if (answer === 'refused') refusedCount++;
-        else {
+        else if (answer === 'refused') {
+          refusedCount++;
+          if (elapsedMs() < durationMs) firstRefusal ??= { atMs: elapsedMs(), sentCount };
+        } else {
           failures.push(answer);
           await until(
             async () => (await this.#send(connection, metric, number)) === 'stored',
@@ -125,7 +133,14 @@ export class Surge {
     };
     await Promise.all(Array.from({ length: connectionsCount / nodes.length }, () => nodes.map(sendInTurn)).flat());
     const seconds = durationMs / secondMs;
-    return { sentPerSecond: sentCount / seconds, storedPerSecond: storedCount / seconds, refusedCount, failures };
+    return {
+      sentPerSecond: sentCount / seconds,
+      sentWhileRefusingPerSecond:
+        firstRefusal && ((sentCount - firstRefusal.sentCount) * secondMs) / (durationMs - firstRefusal.atMs),
+      storedPerSecond: storedCount / seconds,
+      refusedCount,
+      failures,
+    };
   }
 
   /** Asks the nodes in turn for the acknowledged samples. Of the millions of new series, it asks for 30 of each write. */
