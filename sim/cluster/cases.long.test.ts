@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { agreementCases } from './agreement-cases.ts';
 import { casesCount, testSeeds } from '../../test/support/seeds.ts';
 import { cases } from './cases.ts';
+import { takenForDeadByOne } from './gossip-cases.ts';
 import { operatorCases } from './operator-cases.ts';
 import { runScenario } from './run.ts';
 import { voucherCases } from './voucher-cases.ts';
@@ -38,7 +39,13 @@ test('the same seed gives the same trace', async () => {
 });
 
 test('all written cases end without a violation', async () => {
-  for (const [name, run] of Object.entries({ ...cases, ...operatorCases, ...agreementCases, ...voucherCases })) {
+  for (const [name, run] of Object.entries({
+    ...cases,
+    ...operatorCases,
+    ...agreementCases,
+    ...voucherCases,
+    takenForDeadByOne,
+  })) {
     for (const seed of testSeeds(casesCount(1, 3))) assert.deepEqual(await run(seed), [], `${name}, seed ${seed}`);
   }
 });

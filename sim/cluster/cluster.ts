@@ -23,6 +23,7 @@ import {
   type Sample,
   seriesCount,
 } from './data.ts';
+import { FailureDetector } from './failure-detector.ts';
 import type { ClusterLinks } from './framed-links.ts';
 import { HorizonChecker } from './horizon-checker.ts';
 import { isOpen, noteKnownDeletes } from './known-deletes.ts';
@@ -64,6 +65,7 @@ const startMs = Math.floor(1_764_000_000_000 / windowMs) * windowMs + windowMs -
 export class SimCluster {
   readonly world: SimWorld;
   readonly network: ClusterLinks;
+  readonly detector: FailureDetector;
   readonly checker = new Checker((ms) => startMs + ms);
   readonly horizons = new HorizonChecker((ms) => startMs + ms);
   readonly machines = new Map<NodeName, Machine>();
@@ -103,6 +105,7 @@ export class SimCluster {
     this.bucket = plant.hasBucket ? new Map() : undefined;
     this.world = new SimWorld(seed, startMs);
     this.random = this.world.random;
+    this.detector = new FailureDetector(this.world, seed);
     this.network = plant.network?.(this.world) ?? new ClusterNetwork(this.world, plant.keepsDictionaries);
   }
 

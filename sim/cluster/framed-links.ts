@@ -3,6 +3,9 @@
 // sends nothing. Its connections are reset only when its machine starts again.
 import { TimbalaError } from '../../src/base/index.ts';
 import {
+  decisions,
+  type Decisions,
+  type Liveness,
   type LocalStore,
   type NodeName,
   type PeerFrame,
@@ -18,10 +21,13 @@ import type { ClusterNetwork, Endpoint } from './links.ts';
 import type { ModelStore } from './model-store.ts';
 
 /** The part of a network that a simulated cluster uses. */
-export type ClusterLinks = Pick<
+export interface ClusterLinks extends Pick<
   ClusterNetwork,
-  'conditions' | 'framesCount' | 'connect' | 'cut' | 'cutsCount' | 'heal'
->;
+  'conditions' | 'framesCount' | 'cut' | 'cutsCount' | 'heal'
+> {
+  /** `isAlive`: what gossip tells this process. */
+  connect(endpoint: Endpoint, isAlive: Liveness): PeerLinks;
+}
 
 const port = 9_095;
 
@@ -31,9 +37,11 @@ export class FramedNetwork implements ClusterLinks {
   readonly #world: SimWorld;
   readonly #network: SimNetwork;
   readonly #cuts = new Set<string>();
+  readonly #decisions: Decisions;
   #processesCount = 0;
 
-  constructor(world: SimWorld) {
+  constructor(world: SimWorld, planted?: Partial<Decisions>) {
+    this.#decisions = { ...decisions, ...planted };
     this.#world = world;
     this.#network = new SimNetwork(world);
     this.conditions = this.#network.conditions;
@@ -54,7 +62,7 @@ export class FramedNetwork implements ClusterLinks {
     this.#network.heal();
   }
 
-  connect(endpoint: Endpoint): PeerLinks {
+  connect(endpoint: Endpoint, isAlive: Liveness): PeerLinks {
     const { name, store } = endpoint;
     this.#network.crash(name);
     this.#network.restart(name);
@@ -74,7 +82,13 @@ export class FramedNetwork implements ClusterLinks {
       const peers = await PeerConnections.start(
         { clock, network, random, log: silentLog },
         // The identity has no cluster id, because the exchange of cluster states finds out which nodes belong together.
-        { bind: { host: name, port }, store: definitionsOf(store), identity: () => identity },
+        {
+          bind: { host: name, port },
+          store: definitionsOf(store),
+          identity: () => identity,
+          isAlive,
+          decisions: this.#decisions,
+        },
       );
       peers.onRequest = async (from, frame, work): Promise<PeerFrame> => {
         this.framesCount++;

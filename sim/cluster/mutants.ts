@@ -33,6 +33,7 @@ import {
 } from './cases.ts';
 import { restartedWithOldFiles } from './document-cases.ts';
 import { deletedBeforeFill, deletedWhileFilled, filledFromDamagedDisks } from './fill-cases.ts';
+import { takenForDeadByOne } from './gossip-cases.ts';
 import { relaxedWhileAway, undoneAfterGrowth, undoneInMinority, withHorizonsOutsideTopology } from './horizon-cases.ts';
 import {
   clonedWhileRunning,
@@ -127,6 +128,10 @@ export const mutants: Readonly<Record<string, Mutant>> = {
   "a removed store's ack counted": { case: removedThenWrites, decisions: { countsAck: () => true } },
   'an uncounted loss': { firstSeed: 30, decisions: { countedLostStores: () => [] } },
   'a join without confirmations': { case: joinedAcrossSplit, decisions: { isJoinConfirmed: () => true } },
+  'gossip believed against a connection that works': {
+    case: takenForDeadByOne,
+    decisions: { mayRespond: (seemsDead) => !seemsDead },
+  },
   'a quorum of one': { decisions: { quorum: () => 1 } },
   'a frame under an old dictionary': { store: { ignoresDictionaries: true }, keepsDictionaries: true },
   'a forgotten delete': { case: correctedWhileAway, store: { forgetsDeletes: true } },

@@ -1,6 +1,6 @@
 // Decides from one seed what happens to a simulated cluster. Phase one tests safety: clients write, query and delete, while
-// machines crash, disks fill, links fail, nodes join, leave, are wiped and are removed, and an operator is at work (operator.ts).
-// Phase two ends all faults, and the cluster must recover by itself.
+// machines crash, disks fill, links fail, gossip errs, nodes join, leave, are wiped and are removed, and an operator is at work
+// (operator.ts). Phase two ends all faults, and the cluster must recover by itself.
 import { hourMs, minuteMs, secondMs, windowMs } from '../../src/base/index.ts';
 import { type ClusterCounters, type ClusterNode, windowStartOf } from '../../src/cluster/index.ts';
 import type { Violation } from './checker.ts';
@@ -53,6 +53,7 @@ export interface Outcome {
 }
 
 const machinesMax = 7;
+const mistakenFraction = 0.1;
 
 class Scenario implements Site {
   readonly #cluster: SimCluster;
@@ -125,6 +126,7 @@ class Scenario implements Site {
     network.conditions.lossShare = random.below(3) === 0 ? 0 : random.float() * 0.1;
     network.conditions.duplicateShare = random.float() * 0.05;
     network.conditions.delayMsMax = 1 + random.float() * 60;
+    this.#cluster.detector.mistakenFraction = mistakenFraction;
     this.#repeat(60 + random.below(200), () => this.#write());
     this.#repeat(100 + random.below(200), () => this.#cluster.read(random.below(8) === 0));
     this.#repeat(300 + random.below(900), () => this.#isCalm || this.#fault());
@@ -399,6 +401,7 @@ class Scenario implements Site {
     if (checker.violations.length > 0) return;
     network.heal();
     network.conditions.lossShare = 0;
+    cluster.detector.mistakenFraction = 0;
     // All nodes restart. From now on they often compare the totals of all partitions. In phase one that would hide errors.
     cluster.auditPeriodMs = 20 * secondMs;
     for (const { name, disk } of cluster.machines.values()) {
