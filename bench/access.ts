@@ -8,7 +8,7 @@ import type { HttpRequest } from '../src/ports/index.ts';
 import { Gate } from '../src/access/index.ts';
 import { parseWebConfig } from '../src/access/web-config.ts';
 import { InlineWorkers } from '../src/server/inline-workers.ts';
-import type { ThreadPorts } from '../src/server/ground/role.ts';
+import type { ThreadPorts } from '../src/server/common/role.ts';
 import { oneSample, postWrite, TestLog, writeBody } from '../test/fixtures/server/node.ts';
 import { type Ending, withEnding } from '../test/scrape/support.ts';
 import { TestProvider } from '../test/sign-on/provider.ts';

@@ -3,7 +3,7 @@
 
 /** Code that only parses input, or runs in a command, whose caller reports what it throws. */
 const exempt =
-  /^src\/(?:cli|client|import|proof|export|wire|promql|relabel|limits|documents\/yaml|rules\/(?:template|unit))\/|^src\/server\/ground\/options/;
+  /^src\/(?:cli|client|import|proof|export|wire|promql|relabel|limits|documents\/yaml|rules\/(?:template|unit))\/|^src\/server\/common\/options/;
 const handsOn = /\b(?:throw|reportIfBug|toApiError)\b|\b(?:reject|fail\w*|end\w*)\(/;
 
 /** The line with all that is indented below it. */

@@ -169,7 +169,7 @@ function* importProblems(file, module, text) {
 const featureFile = /^src\/server\/(scrape|rules|backups|bucket|limits|operator|otlp|forward|usage|query-log)\/(.*)/;
 const featureBlind = /^src\/server\/(?:status\/reporter\.ts|routes\.ts|config-files\/|cluster\/member\.ts)/;
 
-/** A feature joins the node through the two lists (src/server/ground/feature.ts). Code that serves all features must know none of them. */
+/** A feature joins the node through the two lists (src/server/common/feature.ts). Code that serves all features must know none of them. */
 export function* featureProblems(file, text) {
   for (const [, path] of text.matchAll(/(?:from |import\()'(\.[^']+)'/g)) {
     const target = normalize(join(dirname(file), path));
@@ -189,7 +189,7 @@ export function* upwardProblems(file, text) {
   for (const [, path] of text.matchAll(anyImport)) {
     const target = normalize(join(dirname(file), path));
     if (dirname(target) === 'src/server')
-      yield `TIDY_UPWARD: ${file}: imports ${target}; take what it needs as an argument, or move that to src/server/ground/`;
+      yield `TIDY_UPWARD: ${file}: imports ${target}; take what it needs as an argument, or move that to src/server/common/`;
   }
 }
 

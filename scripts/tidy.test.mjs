@@ -14,6 +14,6 @@ test('no folder of src/server imports from its root', () => {
   const problemsOf = (file, text) => [...upwardProblems(`src/server/${file}`, text)].join();
   assert.match(problemsOf('query/routes.ts', "import type { A } from '../services.ts';"), /^TIDY_UPWARD/);
   assert.match(problemsOf('a/b/c.ts', "await import('../../sections.ts');"), /^TIDY_UPWARD/);
-  assert.equal(problemsOf('query/routes.ts', "import { a } from '../ground/route.ts';"), '');
+  assert.equal(problemsOf('query/routes.ts', "import { a } from '../common/route.ts';"), '');
   assert.equal(problemsOf('node.ts', "import { a } from './services.ts';"), '');
 });

@@ -9,7 +9,7 @@ import { alertingSection } from '../../src/rules/settings/alerting.ts';
 import { inheritedKeys, jobShape } from '../../src/scrape/settings/job-shape.ts';
 import { webFileShape } from '../../src/access/web-config.ts';
 import { ignoredSections } from '../../src/server/config-files/section-names.ts';
-import { placeKeys } from '../../src/server/ground/object-places.ts';
+import { placeKeys } from '../../src/server/common/object-places.ts';
 import { keysAt } from '../../src/server/config-files/file-sections.ts';
 import { sections } from '../../src/server/sections.ts';
 import { clientKeys, discoveries, logInKeys } from '../../src/targets/index.ts';

@@ -7,7 +7,7 @@ import { TestLog } from '../../test/fixtures/server/node.ts';
 import { NodeHashes, NodeHttpClient, SystemRandom } from '../node/index.ts';
 import type { HttpRequest } from '../ports/index.ts';
 import { InlineWorkers } from '../server/inline-workers.ts';
-import type { ThreadPorts } from '../server/ground/role.ts';
+import type { ThreadPorts } from '../server/common/role.ts';
 import { Gate } from './gate.ts';
 import { parseWebConfig } from './web-config.ts';
 import type { WebConfig } from './web-settings.ts';

@@ -5,7 +5,7 @@ import { setImmediate as settle } from 'node:timers/promises';
 import { SimClock } from '../../sim/clock.ts';
 import { schedulerOver } from '../../test/fixtures/server/scheduler.ts';
 import { gib } from '../base/index.ts';
-import { planMemory } from '../server/ground/memory-plan.ts';
+import { planMemory } from '../server/common/memory-plan.ts';
 import { decide } from './decide.ts';
 import { type Job, queriesWaitingMax } from './jobs.ts';
 import { firstState, queuedCountOf, type ScheduledJob, type SchedulerEvent } from './state.ts';

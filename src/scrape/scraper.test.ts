@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { WrittenSample } from '../../sim/scrape/written.ts';
 import { dayMs, gib, hashText, mib, minuteMs, onBug, TimbalaError } from '../base/index.ts';
 import { sleep } from '../ports/index.ts';
-import { planMemory } from '../server/ground/memory-plan.ts';
+import { planMemory } from '../server/common/memory-plan.ts';
 import type { MetricMetadata } from '../wire/index.ts';
 import { answerQuestion } from './answers.ts';
 import { ScrapeBench } from '../../test/fixtures/scrape/bench.ts';

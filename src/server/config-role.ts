@@ -2,7 +2,7 @@
 import { RpcPeer } from '../base/index.ts';
 import { ConfigFile } from '../documents/yaml/index.ts';
 import { type OperatorFiles, withFiles } from '../ports/index.ts';
-import type { RoleContext } from './ground/role.ts';
+import type { RoleContext } from './common/role.ts';
 import type { ConfigHandlers, ConfigListener } from './config-files/parse-large.ts';
 import { type FileSettings, parseNodeFile } from './sections.ts';
 

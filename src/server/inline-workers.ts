@@ -2,7 +2,7 @@
 // without a copy. If a role throws, its worker ends, as a thread would.
 import { reportIfBug } from '../base/index.ts';
 import { type Channel, type WorkerHandle, type Workers, createInlineChannel } from '../ports/index.ts';
-import type { ThreadPorts } from './ground/role.ts';
+import type { ThreadPorts } from './common/role.ts';
 import { startRole } from './roles.ts';
 
 export class InlineWorkers implements Workers {

@@ -5,7 +5,7 @@ import { type IncomingMessage, request as httpRequest } from 'node:http';
 import { test } from 'node:test';
 import { protocol, protocolHeader } from '../model/index.ts';
 import type { Http } from '../ports/index.ts';
-import type { Access, NodeRoute, RouteTenancy } from './ground/route.ts';
+import type { Access, NodeRoute, RouteTenancy } from './common/route.ts';
 import { routesOfNode, startTestNode } from '../../test/fixtures/server/node.ts';
 import { freeAddress } from '../../test/support/ports.ts';
 

@@ -8,7 +8,7 @@ import { openApiHandler } from './http/openapi.ts';
 import { pageRoutes } from './http/routes.ts';
 import { profileRoutes } from './profiles/routes.ts';
 import { queryRoutes } from './query/routes.ts';
-import { type NodeRoute, route } from './ground/route.ts';
+import { type NodeRoute, route } from './common/route.ts';
 import type { NodeServices } from './services.ts';
 import { statusRoutes } from './status/routes.ts';
 import { storageRoutes } from './storage/routes.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { chmodSync, readFileSync } from 'node:fs';
 import { after, before, describe, test, type TestContext } from 'node:test';
-import { BodyRoom } from '../../src/server/ground/body-room.ts';
-import { writeQueueBytesMax } from '../../src/server/ground/bounds.ts';
+import { BodyRoom } from '../../src/server/common/body-room.ts';
+import { writeQueueBytesMax } from '../../src/server/common/bounds.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { TestCluster } from '../fixtures/server/cluster.ts';
 import { newKeyFile, oneSample, postWrite, writeHeaders } from '../fixtures/server/node.ts';

@@ -1,6 +1,6 @@
 // Entry of a writer's thread that ends in the middle of its first part, as if it had run out of memory.
 import { NodeDisk, SystemClock, SystemRandom, workerStart } from '../../src/node/index.ts';
-import type { StorageStart } from '../../src/server/ground/role.ts';
+import type { StorageStart } from '../../src/server/common/role.ts';
 import { serveWriter } from '../../src/storage/index.ts';
 import { quietLog } from '../crash/world.ts';
 

@@ -5,7 +5,7 @@ import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { errorMessage, hourMs, mib, SeededRandom } from '../../src/base/index.ts';
 import { createChannel, ThreadWorkers } from '../../src/node/index.ts';
 import { IngesterThreads, threadStarter } from '../../src/server/storage/ingester-threads.ts';
-import type { StorageStart } from '../../src/server/ground/role.ts';
+import type { StorageStart } from '../../src/server/common/role.ts';
 import { HeldFronts } from '../fixtures/storage/fronts.ts';
 import { SimClock } from '../../sim/clock.ts';
 import { SimDisk } from '../../sim/disk.ts';

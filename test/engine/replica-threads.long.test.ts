@@ -16,8 +16,8 @@ import type {
   CompactorEvents,
   IngesterHandlers,
 } from '../../src/server/storage/ingester-protocol.ts';
-import { planMemory } from '../../src/server/ground/memory-plan.ts';
-import type { StorageStart } from '../../src/server/ground/role.ts';
+import { planMemory } from '../../src/server/common/memory-plan.ts';
+import type { StorageStart } from '../../src/server/common/role.ts';
 import type { ReplicaStore } from '../../src/distributed/index.ts';
 import { loadTestModules } from '../fixtures/wasm/modules.ts';
 import { body } from '../crash/world.ts';

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { gib, hourMs, minuteMs, RpcPeer, secondMs } from '../../src/base/index.ts';
 import { NodeDisk, SystemRandom, ThreadWorkers } from '../../src/node/index.ts';
 import { createInlineChannel, type WorkerHandle } from '../../src/ports/index.ts';
-import { planMemory } from '../../src/server/ground/memory-plan.ts';
+import { planMemory } from '../../src/server/common/memory-plan.ts';
 import type { WriterHandlers } from '../../src/storage/compactor/writer-protocol.ts';
 import { openStorage, WriterPool } from '../../src/storage/index.ts';
 import { alignedWindow } from '../../src/storage/windows.ts';

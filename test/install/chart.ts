@@ -8,7 +8,7 @@ import { suite, test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hashSync } from 'bcryptjs';
 import { parse } from 'yaml';
-import { memoryBytesMin } from '../../src/server/ground/memory-plan.ts';
+import { memoryBytesMin } from '../../src/server/common/memory-plan.ts';
 import { command, Shell } from '../support/documented-commands.ts';
 import { repositoryRoot } from '../support/servers.ts';
 import {

@@ -3,7 +3,7 @@
 import { errorMessage, hasCode } from '../../src/base/index.ts';
 import { type Channel, createInlineChannel, type WorkerHandle, type Workers } from '../../src/ports/index.ts';
 import { InlineWorkers } from '../../src/server/inline-workers.ts';
-import type { ThreadPorts } from '../../src/server/ground/role.ts';
+import type { ThreadPorts } from '../../src/server/common/role.ts';
 import { answerStates, answerViews, type BucketHandlers } from '../../src/server/storage/bucket-protocol.ts';
 import type { ObjectsClient } from './places.ts';
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { SimDisk } from '../../sim/disk.ts';
 import { dayMs, errorMessage, hourMs } from '../../src/base/index.ts';
-import type { OptionName } from '../../src/server/ground/options.ts';
+import type { OptionName } from '../../src/server/common/options.ts';
 import { TestCluster } from '../fixtures/server/cluster.ts';
 import {
   clusterStatusOf,

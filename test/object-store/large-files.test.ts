@@ -8,7 +8,7 @@ import { kib, mib, minuteMs } from '../../src/base/index.ts';
 import { DirectoryObjects } from '../../src/node/directory-objects.ts';
 import { type BlockingCaller, callHere } from '../../src/node/helpers/blocking-calls.ts';
 import { helperFor } from '../../src/node/helpers/helpers.ts';
-import { helperBytes } from '../../src/server/ground/memory-plan.ts';
+import { helperBytes } from '../../src/server/common/memory-plan.ts';
 import { scratchFolder } from '../scrape/support.ts';
 
 const skip = process.platform !== 'linux' && 'SKIPPED, NOT PROVED: processes are looked at through /proc';

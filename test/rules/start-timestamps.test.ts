@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { secondMs } from '../../src/base/index.ts';
-import { parseConfig } from '../../src/server/ground/config.ts';
+import { parseConfig } from '../../src/server/common/config.ts';
 import { startTestNode, until } from '../fixtures/server/node.ts';
 import { sentSeries, write } from '../view/targets.ts';
 import { quickGroup, valuesAt } from './support.ts';

@@ -6,7 +6,7 @@ import { gib, mib, minuteMs, SeededRandom } from '../../src/base/index.ts';
 import { type ListFacts, nameMatcher, type Tenants } from '../../src/model/index.ts';
 import { createInlineChannel } from '../../src/ports/index.ts';
 import { LimitedQueryControl, PromqlEngine, ReplicaLabels, seriesView } from '../../src/promql/index.ts';
-import { planMemory } from '../../src/server/ground/memory-plan.ts';
+import { planMemory } from '../../src/server/common/memory-plan.ts';
 import { newLedgerMemory } from '../../src/server/query/ledger.ts';
 import { QueryMemory, SharedQueryControl } from '../../src/server/query/memory.ts';
 import { type Session, TypedCalls } from '../../src/server/query/typed-calls.ts';

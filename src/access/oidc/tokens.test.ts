@@ -10,7 +10,7 @@ import { matchersOf } from '../../model/index.ts';
 import { NodeHashes, NodeHttpClient, SystemRandom } from '../../node/index.ts';
 import type { HttpRequest } from '../../ports/index.ts';
 import { InlineWorkers } from '../../server/inline-workers.ts';
-import type { ThreadPorts } from '../../server/ground/role.ts';
+import type { ThreadPorts } from '../../server/common/role.ts';
 import { Gate } from '../gate.ts';
 import type { OidcSettings } from '../oidc-config.ts';
 import type { Role } from '../roles.ts';

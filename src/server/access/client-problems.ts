@@ -3,8 +3,8 @@ import { AnonymousClients, quietMinutes, RecentClients, type Role } from '../../
 import { type Problem, summarizeSender } from '../../api/index.ts';
 import { dayMs, isLoopback } from '../../base/index.ts';
 import type { Clock, HttpRequest } from '../../ports/index.ts';
-import type { NodeConfig } from '../ground/config.ts';
-import type { HostPort } from '../ground/options.ts';
+import type { NodeConfig } from '../common/config.ts';
+import type { HostPort } from '../common/options.ts';
 
 const textLengthMax = 120;
 /** A nightly job is listed until its next run, and over a weekend. */

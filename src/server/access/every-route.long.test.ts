@@ -10,7 +10,7 @@ import { bearer, keyHeaders, newToken } from '../../../test/fixtures/server/toke
 import { LocalCredentials, localSecretBytes, localSecretName, type Role, roleNames } from '../../access/index.ts';
 import { NodeHashes } from '../../node/index.ts';
 import { otlpGrpcPath } from '../../wire/index.ts';
-import type { OptionName } from '../ground/options.ts';
+import type { OptionName } from '../common/options.ts';
 
 const key = newKeyFile();
 const senderStatuses = new Map([

@@ -1,7 +1,7 @@
 // The problems and metrics that tell whether access is as the web configuration file says. An operator who has edited the file believes
 // that some access is gone, so an edit that is not in effect must not go unnoticed.
 import type { Problem } from '../../api/index.ts';
-import { type MetricFamily, single } from '../ground/metric-registry.ts';
+import { type MetricFamily, single } from '../common/metric-registry.ts';
 
 export interface AccessCondition {
   /** As in WatchedWebConfig. */

@@ -4,8 +4,8 @@ import { dataDirectoryPath, type Gate, localSecretBytes, localSecretName } from 
 import { textAnswer } from '../../api/index.ts';
 import { errorMessage, hasCode } from '../../base/index.ts';
 import type { Disk, HttpHandler, Log, Random } from '../../ports/index.ts';
-import type { Origins } from '../ground/origins.ts';
-import { type NodeRoute, route } from '../ground/route.ts';
+import type { Origins } from '../common/origins.ts';
+import { type NodeRoute, route } from '../common/route.ts';
 
 interface LocalAdminPorts {
   readonly disk: Disk;

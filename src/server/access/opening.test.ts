@@ -7,7 +7,7 @@ import { SimClock } from '../../../sim/clock.ts';
 import { SimDisk } from '../../../sim/disk.ts';
 import { newKeyFile, startTestNode, TestLog } from '../../../test/fixtures/server/node.ts';
 import { operatorFiles } from '../../node/index.ts';
-import { formatHostPort, parseConfig } from '../ground/config.ts';
+import { formatHostPort, parseConfig } from '../common/config.ts';
 import { openAccess } from './opening.ts';
 
 type Given = Record<string, string>;

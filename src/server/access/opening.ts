@@ -3,8 +3,8 @@ import { checkStart, noWebConfig, servesOwnMachine, type WebConfig, whoCanConnec
 import { hasCode, isLoopback } from '../../base/index.ts';
 import type { Clock, Disk, Log, OperatorFiles } from '../../ports/index.ts';
 import { stateFiles, StateFiles } from '../../storage/index.ts';
-import { formatHostPort, type NodeConfig } from '../ground/config.ts';
-import type { HostPort } from '../ground/options.ts';
+import { formatHostPort, type NodeConfig } from '../common/config.ts';
+import type { HostPort } from '../common/options.ts';
 import { openWebConfig, type WatchedWebConfig } from './watched-config.ts';
 
 export interface OpeningPorts {

@@ -3,7 +3,7 @@
 import { compareSync } from 'bcryptjs';
 import type { PasswordHandlers } from '../../access/index.ts';
 import { RpcPeer } from '../../base/index.ts';
-import type { RoleContext } from '../ground/role.ts';
+import type { RoleContext } from '../common/role.ts';
 
 export async function startPasswordRole({ channel }: RoleContext): Promise<void> {
   const handlers: PasswordHandlers = { isRight: ({ password, hash }) => compareSync(password, hash) };

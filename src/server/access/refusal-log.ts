@@ -3,7 +3,7 @@
 import { summarizeSender } from '../../api/index.ts';
 import type { RefusedCredential } from '../../access/index.ts';
 import type { Clock, HttpRequest, Log, LogFields } from '../../ports/index.ts';
-import { JoinedLines } from '../ground/joined-lines.ts';
+import { JoinedLines } from '../common/joined-lines.ts';
 
 const linesPerMinuteMax = 60;
 const textLengthMax = 300;

@@ -2,7 +2,7 @@
 import { checkedToken, keyNeededForTokens } from '../../access/index.ts';
 import { readChangeParameters, successAnswer } from '../../api/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
-import { noAnswer, type NodeRoute, route } from '../ground/route.ts';
+import { noAnswer, type NodeRoute, route } from '../common/route.ts';
 import type { TokenService } from './tokens.ts';
 
 export function tokenRoutes(tokens: TokenService): NodeRoute[] {

@@ -3,7 +3,7 @@
 import { hasLogIn, loadWebConfig, logInConflict, type Role, type WebConfig } from '../../access/index.ts';
 import { beside, errorFields, TimbalaError } from '../../base/index.ts';
 import { type Clock, type Log, type OperatorFiles, withFiles } from '../../ports/index.ts';
-import { openWatchedFile, type WatchedFile } from '../ground/watched-file.ts';
+import { openWatchedFile, type WatchedFile } from '../common/watched-file.ts';
 
 export interface WatchedWebConfig extends Pick<WatchedFile<WebConfig>, 'config' | 'reload' | 'close'> {
   watch(onChange: (config: WebConfig) => void): void;

@@ -14,8 +14,8 @@ import {
 } from '../../access/index.ts';
 import type { LogInControl, Problem } from '../../api/index.ts';
 import type { Hashes, HttpRequest, HttpServer, HttpTls, Log } from '../../ports/index.ts';
-import type { NodeConfig } from '../ground/config.ts';
-import type { Origins } from '../ground/origins.ts';
+import type { NodeConfig } from '../common/config.ts';
+import type { Origins } from '../common/origins.ts';
 import { type AccessHealth, accessHealth, restartReason } from './health.ts';
 import { type AccessOpening, lacksSharedKey } from './opening.ts';
 import { RefusalLog } from './refusal-log.ts';

@@ -1,6 +1,6 @@
 // The metrics of a node that makes backups by itself.
 import type { ScheduleStatus } from '../../backup/index.ts';
-import { type MetricFamily, single } from '../ground/metric-registry.ts';
+import { type MetricFamily, single } from '../common/metric-registry.ts';
 
 export function backupFamilies({ last, everyMs, nextMs, failuresCount, problems }: ScheduleStatus): MetricFamily[] {
   const lastHelp = 'Start of the newest complete backup of the cluster, Unix seconds; 0 if none is known.';

@@ -1,6 +1,6 @@
 // The routes of backups and restores.
 import { type BackupAnswerer, backupHandler } from '../../api/index.ts';
-import { type NodeRoute, route } from '../ground/route.ts';
+import { type NodeRoute, route } from '../common/route.ts';
 
 const calls = { bodyType: 'application/octet-stream', answerType: 'application/octet-stream' };
 

@@ -4,9 +4,9 @@ import type { BackupSettings, RememberedDelete, ScheduleStatus } from '../../bac
 import { errorMessage, reportIfBug } from '../../base/index.ts';
 import { boolean, struct } from '../../cluster/members/index.ts';
 import { type FormerNode, since } from '../../model/index.ts';
-import type { FeatureProblems, FileInForce, NodeFeature, NodeView } from '../ground/feature.ts';
-import type { MetricFamily } from '../ground/metric-registry.ts';
-import type { NodeRoute } from '../ground/route.ts';
+import type { FeatureProblems, FileInForce, NodeFeature, NodeView } from '../common/feature.ts';
+import type { MetricFamily } from '../common/metric-registry.ts';
+import type { NodeRoute } from '../common/route.ts';
 import type { BackupCoordinator } from './coordinator.ts';
 import { backupFamilies } from './metrics.ts';
 import type { BackupServiceOptions } from './options.ts';

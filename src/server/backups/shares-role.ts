@@ -3,7 +3,7 @@ import { RpcPeer, type Served, Transferred } from '../../base/index.ts';
 import { decodeSelectors, surveyStore, totalOfExtent, totalsOfArea } from '../../storage/index.ts';
 import type { ShareMethods } from './share-protocol.ts';
 import { openRolePieces } from '../storage/role-reader.ts';
-import type { RoleContext } from '../ground/role.ts';
+import type { RoleContext } from '../common/role.ts';
 
 export async function startSharesRole(role: RoleContext): Promise<void> {
   role.ports.lowerThreadPriority(10);

@@ -1,6 +1,6 @@
 // The metrics of a node that has a bucket, or parts in one.
 import type { ShownBucket } from '../../api/index.ts';
-import { family, type MetricFamily, single } from '../ground/metric-registry.ts';
+import { family, type MetricFamily, single } from '../common/metric-registry.ts';
 
 export function bucketFamilies(bucket: ShownBucket): MetricFamily[] {
   const { requests } = bucket;

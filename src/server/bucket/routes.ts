@@ -4,7 +4,7 @@ import { type RpcPeer, TimbalaError } from '../../base/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
 import type { StoreInBucket } from '../../storage/index.ts';
 import type { ClusterStatusPage } from '../cluster/status.ts';
-import { type NodeRoute, route } from '../ground/route.ts';
+import { type NodeRoute, route } from '../common/route.ts';
 import type { CompactorHandlers } from '../storage/ingester-protocol.ts';
 
 export interface BucketUser {

@@ -26,9 +26,9 @@ import {
   type Workers,
 } from '../../ports/index.ts';
 import type { BucketSettings, KeyedRange, MovesStatus } from '../../storage/index.ts';
-import type { FeatureProblems, FileInForce, ListeningNode, NodeFeature, NodeView } from '../ground/feature.ts';
-import type { MetricFamily } from '../ground/metric-registry.ts';
-import type { NodeRoute } from '../ground/route.ts';
+import type { FeatureProblems, FileInForce, ListeningNode, NodeFeature, NodeView } from '../common/feature.ts';
+import type { MetricFamily } from '../common/metric-registry.ts';
+import type { NodeRoute } from '../common/route.ts';
 import { answerStates, answerViews, type BucketHandlers } from '../storage/bucket-protocol.ts';
 import { bucketFamilies } from './metrics.ts';
 import { bucketRoutes, type BucketUser } from './routes.ts';

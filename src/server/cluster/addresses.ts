@@ -1,8 +1,8 @@
 // A node uses two adjacent ports (docs/decisions/0013). Operators configure the gossip port. The next higher port
 // serves the peer protocol, and its address is in the cluster state.
 import { errorText, hasCode, TimbalaError } from '../../base/index.ts';
-import { formatHostPort } from '../ground/config.ts';
-import type { HostPort } from '../ground/options.ts';
+import { formatHostPort } from '../common/config.ts';
+import type { HostPort } from '../common/options.ts';
 
 /** Address for the peer protocol of the node with this gossip address. */
 export function peerAddressOf({ host, port }: HostPort): HostPort {

@@ -1,6 +1,6 @@
 // Tells the log why a node is not in a cluster with others yet. That is normal while the members start, and a warning only if it lasts.
 import { type Clock, type Log, StartGrace, startGraceMs, type Timer } from '../../ports/index.ts';
-import { clusterQuietMs, clusterRetryLogMs } from '../ground/bounds.ts';
+import { clusterQuietMs, clusterRetryLogMs } from '../common/bounds.ts';
 
 export class FormingLog {
   readonly #clock: Clock;

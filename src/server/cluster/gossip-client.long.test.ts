@@ -18,7 +18,7 @@ import {
 import { GossipClient, type GossipClientOptions, type GossipMember, goneShownMax } from './gossip-client.ts';
 import type { GossipListener } from './gossip-protocol.ts';
 import { InlineWorkers } from '../inline-workers.ts';
-import type { ThreadPorts } from '../ground/role.ts';
+import type { ThreadPorts } from '../common/role.ts';
 import { TestLog } from '../../../test/fixtures/server/node.ts';
 
 const clusterId = 'c'.repeat(32);

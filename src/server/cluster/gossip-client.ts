@@ -14,7 +14,7 @@ import {
 } from '../../cluster/index.ts';
 import type { Clock, Log, WorkerHandle, Workers } from '../../ports/index.ts';
 import type { GossipHandlers, GossipListener, GossipStart } from './gossip-protocol.ts';
-import { formatHostPort } from '../ground/config.ts';
+import { formatHostPort } from '../common/config.ts';
 
 /**
  * Dead and departed members are shown for this time. Their number is limited, because anyone can send gossip about any

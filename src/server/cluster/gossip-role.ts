@@ -5,7 +5,7 @@ import { Gossiper, Keyring } from '../../cluster/index.ts';
 import { waitAtMost } from '../../ports/index.ts';
 import type { GossipHandlers, GossipListener, GossipStart } from './gossip-protocol.ts';
 import { OwnAddress } from './own-address.ts';
-import type { RoleContext } from '../ground/role.ts';
+import type { RoleContext } from '../common/role.ts';
 
 /** Readiness asks gossip whether other members are up. A seed that is down must not hold up the start for longer. */
 const joinMsMax = secondMs;

@@ -2,7 +2,7 @@
 // get a new address under its old name, and the DNS may still give the old one when the node starts.
 import { errorMessage, fallBackTo, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
 import { sleep, type Timer } from '../../ports/index.ts';
-import type { ThreadPorts } from '../ground/role.ts';
+import type { ThreadPorts } from '../common/role.ts';
 
 /** The name may not resolve until the machine's network is up. */
 const resolveTriesMax = 30;

@@ -10,8 +10,8 @@ import type {
   OwnCertificates,
   PeerCertificates,
 } from '../../ports/index.ts';
-import type { ClusterConfig } from '../ground/config.ts';
-import { openWatchedFile, type WatchedFile } from '../ground/watched-file.ts';
+import type { ClusterConfig } from '../common/config.ts';
+import { openWatchedFile, type WatchedFile } from '../common/watched-file.ts';
 
 export interface PeerProtectionPorts {
   readonly clock: Clock;

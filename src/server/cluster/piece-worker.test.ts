@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import { minuteMs, RpcPeer } from '../../base/index.ts';
 import { createInlineChannel, type Log, type Workers } from '../../ports/index.ts';
-import type { StorageStart } from '../ground/role.ts';
+import type { StorageStart } from '../common/role.ts';
 import { PieceWorker } from './piece-worker.ts';
 import { pieceFilesOf } from './store.ts';
 

@@ -2,7 +2,7 @@
 // id. If it dies, its pieces fail and the node goes on. The next worker removes the files of pieces that were still open.
 import { errorMessage, type Handlers, secondMs } from '../../base/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
-import { OnDemandWorker, type StartedWorker } from '../ground/on-demand-worker.ts';
+import { OnDemandWorker, type StartedWorker } from '../common/on-demand-worker.ts';
 import { PieceHelperPool } from '../storage/piece-helpers.ts';
 import { type ReadingRole, type ReadStorage, startReadingWorker } from './reading-worker.ts';
 

@@ -2,8 +2,8 @@
 import type { RpcPeer } from '../../base/index.ts';
 import type { Channel, Workers } from '../../ports/index.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
-import type { StartedWorker } from '../ground/on-demand-worker.ts';
-import type { StorageStart } from '../ground/role.ts';
+import type { StartedWorker } from '../common/on-demand-worker.ts';
+import type { StorageStart } from '../common/role.ts';
 
 /** The numbers of query workers begin with 1. */
 const readerIds = { replica: 0, pieces: -1, shares: -2 };

@@ -6,7 +6,7 @@ import { jobPolicies } from '../../scheduler/index.ts';
 import { engineKernels } from '../../wasm/index.ts';
 import { QueryMemory } from '../query/memory.ts';
 import { openRoleReader } from '../storage/role-reader.ts';
-import type { RoleContext, StorageStart } from '../ground/role.ts';
+import type { RoleContext, StorageStart } from '../common/role.ts';
 
 /** serveReplicaReader serves its channel, and connectReplicaReader is the client. */
 export async function startReplicaRole(role: RoleContext): Promise<void> {

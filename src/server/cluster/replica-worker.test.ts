@@ -9,7 +9,7 @@ import type { Extent } from '../../model/index.ts';
 import { createInlineChannel, type Workers } from '../../ports/index.ts';
 import { TestLog } from '../../../test/fixtures/server/node.ts';
 import { schedulerOver } from '../../../test/fixtures/server/scheduler.ts';
-import { planMemory } from '../ground/memory-plan.ts';
+import { planMemory } from '../common/memory-plan.ts';
 import type { ReadStorage } from './reading-worker.ts';
 import { ReplicaWorker } from './replica-worker.ts';
 

@@ -9,7 +9,7 @@ import { connectReplicaReader, type ReaderMethods, type ReplicaReader } from '..
 import type { ReadSegment } from '../../model/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
 import type { JobRefusal, JobStart } from '../../scheduler/index.ts';
-import { OnDemandWorker, type StartedWorker } from '../ground/on-demand-worker.ts';
+import { OnDemandWorker, type StartedWorker } from '../common/on-demand-worker.ts';
 import type { QueryPool } from '../query/pool.ts';
 import { type ReadStorage, startReadingWorker } from './reading-worker.ts';
 

@@ -9,7 +9,7 @@ import {
   statusHandler,
 } from '../../api/index.ts';
 import type { Clock } from '../../ports/index.ts';
-import { noAnswer, type NodeRoute, plainAnswer, route } from '../ground/route.ts';
+import { noAnswer, type NodeRoute, plainAnswer, route } from '../common/route.ts';
 import type { ClusterMember } from './member.ts';
 import type { ClusterStatusPage } from './status.ts';
 import { mayStopCheck } from './may-stop.ts';

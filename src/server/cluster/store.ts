@@ -13,7 +13,7 @@ import {
 } from '../../distributed/index.ts';
 import type { StoreIdentity } from '../../storage/index.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
-import type { StorageStart } from '../ground/role.ts';
+import type { StorageStart } from '../common/role.ts';
 import { PieceWorker } from './piece-worker.ts';
 import { type QueryResources, ReplicaWorker } from './replica-worker.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '../../../sim/clock.ts';
 import type { WriteBody } from '../../api/index.ts';
-import { writeQueueBytesMax } from '../ground/bounds.ts';
+import { writeQueueBytesMax } from '../common/bounds.ts';
 import { scrapeSender } from '../write/body-queue.ts';
 import type { ClusterMember } from './member.ts';
 import { WriteAdmission } from './write-admission.ts';

@@ -5,7 +5,7 @@ import { codeOf, errorFields, reportIfBug, type Span } from '../../base/index.ts
 import { defaultTenant } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { AgeFindings } from '../../storage/index.ts';
-import type { SettingOrigins } from '../ground/setting-notes.ts';
+import type { SettingOrigins } from '../common/setting-notes.ts';
 import { BodyQueue, isOwn } from '../write/body-queue.ts';
 import type { ClusterMember } from './member.ts';
 import type { WriteAdmission } from './write-admission.ts';

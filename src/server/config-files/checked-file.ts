@@ -5,7 +5,7 @@ import { type DocumentChange, demandRoomFor, globalName, limitsName } from '../.
 import type { FileLines } from '../../model/index.ts';
 import type { SettingChecks } from '../../ports/index.ts';
 import type { RuleFileText } from '../../rules/index.ts';
-import type { FileChecking, Guard } from '../ground/feature.ts';
+import type { FileChecking, Guard } from '../common/feature.ts';
 import { eachSection, type FileSections, guardsOf, type KnownSettings } from './file-sections.ts';
 import { type NodeFile, sourceOf } from './node-file.ts';
 

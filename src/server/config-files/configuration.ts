@@ -16,8 +16,8 @@ import {
   type WorkerHandle,
 } from '../../ports/index.ts';
 import type { DocumentService } from '../documents/document-service.ts';
-import type { FileInForce } from '../ground/feature.ts';
-import { type MetricFamily, single } from '../ground/metric-registry.ts';
+import type { FileInForce } from '../common/feature.ts';
+import { type MetricFamily, single } from '../common/metric-registry.ts';
 import type { CheckedFile, FileChecks } from './checked-file.ts';
 import { EndedSections } from './ended-sections.ts';
 import type { NodeFileReader } from './file-reader.ts';
@@ -25,7 +25,7 @@ import type { KnownSettings } from './file-sections.ts';
 import type { NodeFile } from './node-file.ts';
 import { offeredLine } from './offered-line.ts';
 import type { ShownFile } from './shown-file.ts';
-import { openWatchedFile, type WatchedFile } from '../ground/watched-file.ts';
+import { openWatchedFile, type WatchedFile } from '../common/watched-file.ts';
 
 export interface ConfigurationPorts {
   readonly clock: Clock;

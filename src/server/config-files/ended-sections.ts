@@ -4,7 +4,7 @@ import type { Problem } from '../../api/index.ts';
 import { errorMessage, reportIfBug } from '../../base/index.ts';
 import type { DocumentSet } from '../../documents/index.ts';
 import type { Log } from '../../ports/index.ts';
-import type { FileInForce, Guard } from '../ground/feature.ts';
+import type { FileInForce, Guard } from '../common/feature.ts';
 
 /** The name of the note in the file of the documents (docs/formats/documents.md). */
 const noteName = 'sections';

@@ -1,7 +1,7 @@
 // The sections of the configuration file, as this folder is handed them. It knows no feature, but reads a few of their settings.
 import type * as z from 'zod';
 import type { RuleFileText } from '../../rules/index.ts';
-import type { FileSection, Guard } from '../ground/feature.ts';
+import type { FileSection, Guard } from '../common/feature.ts';
 
 export interface KnownSettings {
   readonly backup: unknown;

@@ -2,7 +2,7 @@
 // never applies. It runs before storage opens, because afterwards the directory is an existing store, which a restart must never stop.
 import { TimbalaError } from '../../base/index.ts';
 import { withFiles } from '../../ports/index.ts';
-import type { NodeConfig } from '../ground/config.ts';
+import type { NodeConfig } from '../common/config.ts';
 import type { ConfigurationPorts } from './configuration.ts';
 import type { NodeFileReader } from './file-reader.ts';
 

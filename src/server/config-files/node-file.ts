@@ -4,7 +4,7 @@ import { errorText } from '../../base/index.ts';
 import { ConfigFile, section } from '../../documents/yaml/index.ts';
 import type { FileLines } from '../../model/index.ts';
 import type { FilesAndChecks } from '../../targets/index.ts';
-import type { FileReading } from '../ground/feature.ts';
+import type { FileReading } from '../common/feature.ts';
 import { eachSection, type FileSections, guardsOf, type KnownSettings } from './file-sections.ts';
 import { notesOnIgnored, problemsOfIgnored } from './ignored-settings.ts';
 import { knownNames, misnamedSectionIn, unknownKeysIn } from './section-names.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { filesOf } from '../../../sim/scrape/written.ts';
 import { ConfigFile } from '../../documents/yaml/index.ts';
-import type { OfferedLine } from '../ground/feature.ts';
+import type { OfferedLine } from '../common/feature.ts';
 import { parseNodeFile } from '../sections.ts';
 import { offeredLine } from './offered-line.ts';
 

@@ -1,7 +1,7 @@
 // A line that the Status page offers for the configuration file, and where it goes. YAML allows a key only once, so both depend on which
 // sections the file has, and on how they are written.
 import { hasEntry, placeIn } from '../../model/index.ts';
-import type { OfferedLine } from '../ground/feature.ts';
+import type { OfferedLine } from '../common/feature.ts';
 import type { NodeFile } from './node-file.ts';
 
 /** `at`: a key at the top of the file, or a section and a key of it. `value`: YAML in one line. */

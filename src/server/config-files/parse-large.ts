@@ -2,7 +2,7 @@
 // request. An ordinary file is parsed sooner than a thread starts.
 import { hasCode, kib } from '../../base/index.ts';
 import type { Clock, OperatorFiles, WorkerHandle } from '../../ports/index.ts';
-import { OnDemandWorker } from '../ground/on-demand-worker.ts';
+import { OnDemandWorker } from '../common/on-demand-worker.ts';
 import type { NodeFile } from './node-file.ts';
 
 const smallLengthMax = 64 * kib;

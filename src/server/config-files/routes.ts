@@ -1,7 +1,7 @@
 // The route that reads a node's files again, as in Prometheus.
 import { readChangeParameters, toApiError } from '../../api/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
-import { type NodeRoute, plainAnswer, route } from '../ground/route.ts';
+import { type NodeRoute, plainAnswer, route } from '../common/route.ts';
 
 export function reloadRoutes(reload: () => Promise<void>): NodeRoute[] {
   const headers = { 'content-type': 'text/plain; charset=utf-8' };

@@ -1,7 +1,7 @@
 // The routes that show and change cluster documents.
 import { changeDocumentsHandler, type DocumentControl, documentsHandler } from '../../api/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
-import { type NodeRoute, route } from '../ground/route.ts';
+import { type NodeRoute, route } from '../common/route.ts';
 import { documentsOf } from '../tenants/documents.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 

@@ -1,7 +1,7 @@
 // The metrics of forwarding on one node. As in Prometheus, `remote_name` is the name of the entry.
 import { hourMs, secondMs } from '../../base/index.ts';
 import { type EntryReport, type ForwardReport, outcomesOf } from '../../forward/index.ts';
-import { byLabel, family, type MetricFamily, single } from '../ground/metric-registry.ts';
+import { byLabel, family, type MetricFamily, single } from '../common/metric-registry.ts';
 
 export function forwardFamilies(
   entries: readonly EntryReport[],

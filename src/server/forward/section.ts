@@ -1,7 +1,7 @@
 // `timbala.forward`, and the entries of `remote_write` that it names.
 import { list } from '../../documents/yaml/index.ts';
 import { forwardingAt, type ForwardSettings, forwardShape, remoteWriteShape } from '../../forward/settings/index.ts';
-import type { FileSection } from '../ground/feature.ts';
+import type { FileSection } from '../common/feature.ts';
 
 export const forwardSection: FileSection<ForwardSettings> = {
   keys: { top: { remote_write: list(remoteWriteShape) }, global: {}, timbala: { forward: forwardShape } },

@@ -18,10 +18,10 @@ import {
   type Workers,
 } from '../../ports/index.ts';
 import type { WriteOutcome } from '../../storage/index.ts';
-import type { FeatureProblems, ListeningNode, NodeFeature, NodeView } from '../ground/feature.ts';
-import type { NodeGlobals } from '../ground/global-settings.ts';
-import { type MetricFamily, single } from '../ground/metric-registry.ts';
-import { type NodeRoute, route } from '../ground/route.ts';
+import type { FeatureProblems, ListeningNode, NodeFeature, NodeView } from '../common/feature.ts';
+import type { NodeGlobals } from '../common/global-settings.ts';
+import { type MetricFamily, single } from '../common/metric-registry.ts';
+import { type NodeRoute, route } from '../common/route.ts';
 import { DebtExchange } from './debt-exchange.ts';
 import { ExpectedTimes } from './expected-times.ts';
 import { gapClosingRoute } from './gap-closing.ts';

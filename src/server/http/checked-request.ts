@@ -2,7 +2,7 @@
 import type { Span } from '../../base/index.ts';
 import { onlyTenant } from '../../model/index.ts';
 import type { HttpRequest } from '../../ports/index.ts';
-import type { HeldBody } from '../ground/body-room.ts';
+import type { HeldBody } from '../common/body-room.ts';
 import type { Caller } from '../tenants/choice.ts';
 import type { AdmittedRequest } from './admitted-requests.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseConfig } from '../ground/config.ts';
+import { parseConfig } from '../common/config.ts';
 import { browserUrl } from './external-url.ts';
 import { startTestNode } from '../../../test/fixtures/server/node.ts';
 

@@ -1,6 +1,6 @@
 // Addresses of the node for people with a browser, who may reach it through a proxy and below a path.
 import type { HttpRoute, HttpServer } from '../../ports/index.ts';
-import { formatHostPort, type NodeConfig } from '../ground/config.ts';
+import { formatHostPort, type NodeConfig } from '../common/config.ts';
 
 /**
  * Serves every route below the path of `externalUrl`, too. Some proxies pass on the whole path and others remove their

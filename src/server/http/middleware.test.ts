@@ -7,8 +7,8 @@ import { readParameterTexts, writeHandler, type WriteQueue } from '../../api/ind
 import { mib, secondMs } from '../../base/index.ts';
 import type { BodyReservation, HttpHandler, HttpRequest } from '../../ports/index.ts';
 import { WriteAdmission } from '../cluster/write-admission.ts';
-import { writeQueueBytesMax } from '../ground/bounds.ts';
-import type { Access } from '../ground/route.ts';
+import { writeQueueBytesMax } from '../common/bounds.ts';
+import type { Access } from '../common/route.ts';
 import { guarded, type Guards } from './middleware.ts';
 
 const clock = new SimClock(0);

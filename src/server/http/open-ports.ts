@@ -1,7 +1,7 @@
 // Finds the ports at which --allow-anonymous lets anyone on the network do everything. The log reports them at the start, and so does the
 // status page.
 import { isLoopback } from '../../base/index.ts';
-import { formatHostPort, type NodeConfig } from '../ground/config.ts';
+import { formatHostPort, type NodeConfig } from '../common/config.ts';
 import type { HttpServer } from '../../ports/index.ts';
 
 export interface OpenPort {

@@ -1,7 +1,7 @@
 // The OpenAPI document of the HTTP API (/api/v1/openapi.yaml), made from the routes of the node.
 import type { LogInControl } from '../../api/index.ts';
 import type { HttpHandler } from '../../ports/index.ts';
-import type { NodeRoute } from '../ground/route.ts';
+import type { NodeRoute } from '../common/route.ts';
 import { parameterDescriptions } from './parameter-descriptions.ts';
 
 export interface OpenApiFacts {

@@ -4,7 +4,7 @@ import type { Refusal } from '../../access/index.ts';
 import { otlpRefusal } from '../../api/index.ts';
 import { protocolHeader } from '../../model/index.ts';
 import type { HttpAnswer, HttpRequest } from '../../ports/index.ts';
-import type { NodeRoute } from '../ground/route.ts';
+import type { NodeRoute } from '../common/route.ts';
 
 /** Prometheus retries every 5xx, but 429 only on request. OTLP exporters retry only 429, 502, 503 and 504. */
 const statusByProtocol = { 'remote-write': 511, otlp: 429 } as const;

@@ -13,7 +13,7 @@ import {
   redirectHandler,
   userHandler,
 } from '../../api/index.ts';
-import { type NodeRoute, route, showingOwnState, withTenancy } from '../ground/route.ts';
+import { type NodeRoute, route, showingOwnState, withTenancy } from '../common/route.ts';
 
 export function pageRoutes(interfaceFiles: InterfaceFiles, logIn: LogInControl): NodeRoute[] {
   const page = interfacePageHandler(interfaceFiles);

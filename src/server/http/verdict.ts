@@ -4,9 +4,9 @@ import { type Admission, type Refusal, refusalBy } from '../../access/index.ts';
 import { ApiError, refuseOldCommand, refuseRestrictions, toApiError } from '../../api/index.ts';
 import { hasAllTenants } from '../../model/index.ts';
 import type { HttpRequest } from '../../ports/index.ts';
-import type { Origins } from '../ground/origins.ts';
-import type { Access, NodeRoute } from '../ground/route.ts';
-import { type SettingOrigins, withSettingNotes } from '../ground/setting-notes.ts';
+import type { Origins } from '../common/origins.ts';
+import type { Access, NodeRoute } from '../common/route.ts';
+import { type SettingOrigins, withSettingNotes } from '../common/setting-notes.ts';
 import { type Caller, callerOf, choose, refuseIfRestricted } from '../tenants/choice.ts';
 
 export interface VerdictRules extends SettingOrigins {

@@ -3,10 +3,10 @@ import { type LimitsInForce, overseenBy, type SettingsPage, statusHandler, tenan
 import { fallBackTo, type RpcPeer } from '../../base/index.ts';
 import type { Members } from '../../cluster/members/index.ts';
 import { limitsSection, placeIn, type Tenants } from '../../model/index.ts';
-import type { NodeConfig } from '../ground/config.ts';
-import type { FeatureProblems, FileInForce, NodeFeature, NodeView } from '../ground/feature.ts';
-import { type MetricFamily, single } from '../ground/metric-registry.ts';
-import { type NodeRoute, route } from '../ground/route.ts';
+import type { NodeConfig } from '../common/config.ts';
+import type { FeatureProblems, FileInForce, NodeFeature, NodeView } from '../common/feature.ts';
+import { type MetricFamily, single } from '../common/metric-registry.ts';
+import { type NodeRoute, route } from '../common/route.ts';
 import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
 import { FollowedLimits } from './followed-limits.ts';
 import { RetentionService, type RetentionServiceOptions } from './retention-service.ts';

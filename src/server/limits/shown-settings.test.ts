@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dayMs } from '../../base/index.ts';
 import { parseLimits } from '../../limits/index.ts';
-import { parseConfig } from '../ground/config.ts';
+import { parseConfig } from '../common/config.ts';
 import { bucketGroup } from '../bucket/section.ts';
-import type { FileInForce } from '../ground/feature.ts';
+import type { FileInForce } from '../common/feature.ts';
 import { type SettingsInForce, limitGroups } from './shown-settings.ts';
 
 const file: FileInForce = {

@@ -11,7 +11,7 @@ import type {
   PeerCountersByClass,
   Tolerance,
 } from '../../cluster/index.ts';
-import { byLabel, familiesOf, family, type MetricFamily, type MetricRow, single } from '../ground/metric-registry.ts';
+import { byLabel, familiesOf, family, type MetricFamily, type MetricRow, single } from '../common/metric-registry.ts';
 
 /** The cluster as one node sees it at one moment. */
 export interface ClusterCollected {

@@ -2,7 +2,7 @@
 import { Labels, metricNameLabel } from '../../model/index.ts';
 import { formatSampleValue } from '../../promql/numbers/index.ts';
 import { seriesText } from '../../wire/index.ts';
-import type { MetricFamily } from '../ground/metric-registry.ts';
+import type { MetricFamily } from '../common/metric-registry.ts';
 
 export const expositionContentType = 'text/plain; version=0.0.4; charset=utf-8';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expositionText, scrapedLabels } from './exposition.ts';
-import { Registry } from '../ground/metric-registry.ts';
+import { Registry } from '../common/metric-registry.ts';
 
 test('the text format escapes help and label values and sorts families', () => {
   const registry = new Registry();

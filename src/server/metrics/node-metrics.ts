@@ -10,7 +10,7 @@ import {
 } from '../../storage/index.ts';
 import { otlpRefusalReasons } from '../../wire/index.ts';
 import { type ClusterCollected, clusterFamilies } from './cluster-metrics.ts';
-import { type MetricFamily, Registry, single } from '../ground/metric-registry.ts';
+import { type MetricFamily, Registry, single } from '../common/metric-registry.ts';
 
 // Cover everything from a cached status page to a query at its time limit.
 const requestSecondsBounds = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30, 60, 120];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Histogram, Metric } from '../ground/metric-registry.ts';
+import { Histogram, Metric } from '../common/metric-registry.ts';
 import { selfMetrics } from './self-metrics.ts';
 
 test('metrics follow the JSON mapping of their protobuf messages', () => {

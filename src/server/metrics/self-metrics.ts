@@ -1,6 +1,6 @@
 // The node's own metrics as JSON for /api/v1/status/self_metrics: the messages of Prometheus's protobuf format in
 // proto3's JSON mapping, which writes 64-bit integers as strings.
-import type { MetricFamily, MetricSample } from '../ground/metric-registry.ts';
+import type { MetricFamily, MetricSample } from '../common/metric-registry.ts';
 
 /** Families are sorted by name. Those without series are left out. */
 export function selfMetrics(families: readonly MetricFamily[], isChosen: (name: string) => boolean): object[] {

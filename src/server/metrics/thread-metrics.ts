@@ -1,6 +1,6 @@
 // The metrics of each thread of a node.
 import type { ThreadUsage } from '../../ports/index.ts';
-import { familiesOf, type MetricFamily, type MetricRow } from '../ground/metric-registry.ts';
+import { familiesOf, type MetricFamily, type MetricRow } from '../common/metric-registry.ts';
 
 const rows: readonly MetricRow<ThreadUsage>[] = [
   ['timbala_thread_cpu_seconds_total', 'CPU time of a thread.', ({ cpuSeconds }) => cpuSeconds],

@@ -19,7 +19,7 @@ import { documentsOfFiles, type GroupDefaults, type RuleFileText } from '../../r
 import { globalKeys } from '../../rules/settings/index.ts';
 import { defaultsAt, jobAt, type ScrapeJob } from '../../scrape/settings/index.ts';
 import { type Confinement, generatedPath, refuseClosedDiscoveries } from '../../targets/index.ts';
-import type { GlobalIntervals } from '../ground/global-settings.ts';
+import type { GlobalIntervals } from '../common/global-settings.ts';
 import { objectOfJob, reasonAbout, titleOf } from './objects.ts';
 import { placeholdersIn, withoutShards } from './placeholders.ts';
 

@@ -4,7 +4,7 @@ import { join, resolve, sep } from 'node:path';
 import { beside } from '../../base/index.ts';
 import { anyText, filledText, list } from '../../documents/yaml/index.ts';
 import type { Confinement } from '../../targets/index.ts';
-import type { FileSection } from '../ground/feature.ts';
+import type { FileSection } from '../common/feature.ts';
 
 const timbala = {
   prometheus_operator: filledText.nullish(),

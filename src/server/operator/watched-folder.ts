@@ -5,8 +5,8 @@ import type { Disk, WorkerHandle } from '../../ports/index.ts';
 import { stateFiles, StateFiles } from '../../storage/index.ts';
 import type { Confinement } from '../../targets/index.ts';
 import type { ConfigurationPorts } from '../config-files/configuration.ts';
-import { OnDemandWorker } from '../ground/on-demand-worker.ts';
-import { openWatchedFile } from '../ground/watched-file.ts';
+import { OnDemandWorker } from '../common/on-demand-worker.ts';
+import { openWatchedFile } from '../common/watched-file.ts';
 import type { GeneratedParser } from './generated-file.ts';
 import { GeneratedFolder, type GeneratedSettings } from './generated-folder.ts';
 

@@ -6,8 +6,8 @@ import type { Problem } from '../../api/index.ts';
 import { defaultTenant, hasTenant, since, type Tenants } from '../../model/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import type { OtlpSettings } from '../../wire/index.ts';
-import type { NodeConfig } from '../ground/config.ts';
-import type { FeatureProblems, NodeFeature, NodeView } from '../ground/feature.ts';
+import type { NodeConfig } from '../common/config.ts';
+import type { FeatureProblems, NodeFeature, NodeView } from '../common/feature.ts';
 
 export interface OtlpFeatureOptions {
   readonly config: Pick<NodeConfig, 'given' | 'otlp'>;

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { filledText, flag, list, section } from '../../documents/yaml/index.ts';
 import { type OtlpSettings, translationStrategies, usualOtlpSettings } from '../../wire/index.ts';
-import type { FileSection } from '../ground/feature.ts';
+import type { FileSection } from '../common/feature.ts';
 
 const attributes = list(filledText.transform((name) => name.trim()));
 

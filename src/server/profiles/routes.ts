@@ -2,8 +2,8 @@
 import { invalidParameter, readChangeParameters } from '../../api/index.ts';
 import { secondMs } from '../../base/index.ts';
 import type { Clock, HttpHandler, ProfileKind, Threads } from '../../ports/index.ts';
-import { profileSecondsDefault, profileSecondsMax } from '../ground/bounds.ts';
-import { type NodeRoute, route } from '../ground/route.ts';
+import { profileSecondsDefault, profileSecondsMax } from '../common/bounds.ts';
+import { type NodeRoute, route } from '../common/route.ts';
 
 const answerType = 'application/octet-stream';
 

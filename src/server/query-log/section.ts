@@ -1,7 +1,7 @@
 // `global.query_log_file`, as in Prometheus. Its setting is the path of the file.
 import * as z from 'zod';
 import { beside } from '../../base/index.ts';
-import type { FileSection } from '../ground/feature.ts';
+import type { FileSection } from '../common/feature.ts';
 
 const global = { query_log_file: z.string('expected the path of a file').optional() };
 

@@ -9,9 +9,9 @@ import {
   type OpenAppendedFile,
   waitAtMost,
 } from '../../ports/index.ts';
-import type { FeatureProblems, NodeFeature, NodeView } from '../ground/feature.ts';
-import { JoinedLines } from '../ground/joined-lines.ts';
-import { type MetricFamily, single } from '../ground/metric-registry.ts';
+import type { FeatureProblems, NodeFeature, NodeView } from '../common/feature.ts';
+import { JoinedLines } from '../common/joined-lines.ts';
+import { type MetricFamily, single } from '../common/metric-registry.ts';
 import type { ReadObserver } from '../query/pool.ts';
 import type { TypedQuery, TypedResult } from '../query/typed-query.ts';
 import type { WatchedQuery } from '../query/watched-queries.ts';

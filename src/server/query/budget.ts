@@ -3,7 +3,7 @@
 import { RpcPeer } from '../../base/index.ts';
 import type { Channel, WorkerHandle, Workers } from '../../ports/index.ts';
 import { type MemoryAction, type MemoryUse, memoryUses } from '../../scheduler/index.ts';
-import type { QueryBudgetPlan } from '../ground/memory-plan.ts';
+import type { QueryBudgetPlan } from '../common/memory-plan.ts';
 import { Ledger, type LedgerAccount, newLedgerMemory } from './ledger.ts';
 import type { BudgetHandlers, BudgetListener } from './protocol.ts';
 

@@ -3,7 +3,7 @@
 // but never admits too much.
 import { kib } from '../../base/index.ts';
 import { type MemoryUse, memoryUses } from '../../scheduler/index.ts';
-import type { QueryBudgetPlan } from '../ground/memory-plan.ts';
+import type { QueryBudgetPlan } from '../common/memory-plan.ts';
 
 /** The ledger counts in these units, so that most allocations do not touch it. */
 const unitBytes = 64 * kib;

@@ -6,7 +6,7 @@ import { schedulerOver } from '../../../test/fixtures/server/scheduler.ts';
 import { mib, present, secondMs } from '../../base/index.ts';
 import { createInlineChannel, type Workers } from '../../ports/index.ts';
 import type { Job, MemoryLimit, MemoryUse } from '../../scheduler/index.ts';
-import type { QueryBudgetPlan } from '../ground/memory-plan.ts';
+import type { QueryBudgetPlan } from '../common/memory-plan.ts';
 import type { QueryBudget } from './budget.ts';
 import { QueryMemory, SharedQueryControl } from './memory.ts';
 

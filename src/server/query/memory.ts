@@ -7,8 +7,8 @@ import { mib, present, RpcPeer, TimbalaError } from '../../base/index.ts';
 import type { AnswerMemory } from '../../distributed/read/index.ts';
 import { LimitedQueryControl, type QueryControl, type QueryLimits } from '../../promql/index.ts';
 import { type MemoryLimit, type MemoryUse, memoryUses, queryTimeoutMs } from '../../scheduler/index.ts';
-import type { QueryBudgetPlan } from '../ground/memory-plan.ts';
-import type { RoleContext, StorageStart, ThreadPorts } from '../ground/role.ts';
+import type { QueryBudgetPlan } from '../common/memory-plan.ts';
+import type { RoleContext, StorageStart, ThreadPorts } from '../common/role.ts';
 import { Ledger, type LedgerAccount } from './ledger.ts';
 import type { BudgetHandlers, BudgetListener } from './protocol.ts';
 

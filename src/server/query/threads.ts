@@ -5,7 +5,7 @@ import { codeOf, errorMessage, reportIfBug, RpcPeer } from '../../base/index.ts'
 import type { ReaderMethods, ReadService } from '../../distributed/index.ts';
 import type { Log, WorkerHandle, Workers } from '../../ports/index.ts';
 import type { Scheduler, WorkerId } from '../../scheduler/index.ts';
-import type { StorageStart } from '../ground/role.ts';
+import type { StorageStart } from '../common/role.ts';
 import type { CompactorHandlers, IngesterHandlers } from '../storage/ingester-protocol.ts';
 import type { QueryHandlers, QueryListener } from './protocol.ts';
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gib } from '../../base/index.ts';
-import { queriesActiveMax } from '../ground/bounds.ts';
-import { planMemory } from '../ground/memory-plan.ts';
+import { queriesActiveMax } from '../common/bounds.ts';
+import { planMemory } from '../common/memory-plan.ts';
 import { QueryProgress } from './progress.ts';
 import { bodyText, newPool, request, settle } from '../../../test/fixtures/server/scripted-pool.ts';
 

@@ -1,6 +1,6 @@
 // Whether the alerts of this node reach an Alertmanager, and the problems if they do not.
 import type { Problem } from '../../api/index.ts';
-import type { AlertingState, FileInForce } from '../ground/feature.ts';
+import type { AlertingState, FileInForce } from '../common/feature.ts';
 import type { AlertDelivery } from './protocol.ts';
 
 export function alertingStateOf(

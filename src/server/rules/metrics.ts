@@ -3,7 +3,7 @@ import { hashText, secondMs } from '../../base/index.ts';
 import { groupDocumentName } from '../../documents/index.ts';
 import { defaultTenant } from '../../model/index.ts';
 import { type AlertQueue, failingRulesOf, groupLabelNames, type GroupRunner } from '../../rules/index.ts';
-import { familiesOf, type MetricFamily, type MetricRow } from '../ground/metric-registry.ts';
+import { familiesOf, type MetricFamily, type MetricRow } from '../common/metric-registry.ts';
 
 const ofGroups = (nowMs: number): readonly MetricRow<GroupRunner>[] => [
   ['timbala_rule_evaluations_total', 'Evaluations of rules.', ({ evaluator }) => evaluator.counts.evaluations],

@@ -6,9 +6,9 @@ import type { HttpAnswer } from '../../ports/index.ts';
 import type { AlertQueue, DocumentText, Duty, RuleFileText } from '../../rules/index.ts';
 import type { AlertingSettings } from '../../rules/settings/index.ts';
 import type { ForwardIntake } from '../forward/index.ts';
-import type { MetricFamily } from '../ground/metric-registry.ts';
+import type { MetricFamily } from '../common/metric-registry.ts';
 import type { TypedQuery, TypedResult } from '../query/typed-query.ts';
-import type { StorageStart } from '../ground/role.ts';
+import type { StorageStart } from '../common/role.ts';
 import type { BackfillOrder } from './backfill-calls.ts';
 import type { RuleStateOrder } from './rule-state.ts';
 

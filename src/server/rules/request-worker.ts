@@ -1,7 +1,7 @@
 // A further rules worker, for requests of users. They can take seconds and all memory of a thread, so the worker that runs the rules does
 // not get them. It does one at a time, so that only the request that has ended the thread fails.
 import { hasCode, reportIfBug, type RpcPeer, secondMs, TimbalaError } from '../../base/index.ts';
-import { type OnDemandOptions, OnDemandWorker } from '../ground/on-demand-worker.ts';
+import { type OnDemandOptions, OnDemandWorker } from '../common/on-demand-worker.ts';
 import type { RulesHandlers } from './protocol.ts';
 
 /** Tools send one request after the other. */

@@ -1,7 +1,7 @@
 // The routes for the state of rules and alerts, Mimir's routes for rules, and that of a backfill.
 import { backfillHandler, type DocumentControl, rulerHandlers, type RuleStateEndpoint } from '../../api/index.ts';
 import type { Clock, HttpHandler } from '../../ports/index.ts';
-import { type NodeRoute, route, withTenancy } from '../ground/route.ts';
+import { type NodeRoute, route, withTenancy } from '../common/route.ts';
 import { documentsOf } from '../tenants/documents.ts';
 import type { TenantSwitch } from '../tenants/switch.ts';
 import type { RuleStateRounds } from './rule-state.ts';

@@ -10,7 +10,7 @@ import {
   globalAt,
   globalKeys,
 } from '../../rules/settings/index.ts';
-import type { FileSection } from '../ground/feature.ts';
+import type { FileSection } from '../common/feature.ts';
 
 /** The first three are undefined if the file lacks them. */
 export interface RuleSettings {

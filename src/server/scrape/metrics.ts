@@ -1,6 +1,6 @@
 // The metrics of scraping on one node. `up` and its siblings tell about each target.
 import type { Scraper } from '../../scrape/index.ts';
-import { byLabel, family, type MetricFamily, single } from '../ground/metric-registry.ts';
+import { byLabel, family, type MetricFamily, single } from '../common/metric-registry.ts';
 
 export function scrapeFamilies({ pools, runs, watch, memory, context, jobsBuiltCount }: Scraper): MetricFamily[] {
   const { counts, outbox, rooms } = context;

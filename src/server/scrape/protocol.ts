@@ -4,9 +4,9 @@ import type { Problem, TargetQuestion, TargetReport } from '../../api/index.ts';
 import type { ClusterView } from '../../scrape/index.ts';
 import type { ScrapeJob } from '../../scrape/settings/index.ts';
 import type { ForwardIntake } from '../forward/index.ts';
-import type { MetricFamily } from '../ground/metric-registry.ts';
+import type { MetricFamily } from '../common/metric-registry.ts';
 import type { TypedQuery, TypedResult } from '../query/typed-query.ts';
-import type { StorageStart } from '../ground/role.ts';
+import type { StorageStart } from '../common/role.ts';
 
 export interface ScrapeStart extends Pick<StorageStart, 'logLevel'> {
   readonly kernel: WebAssembly.Module;

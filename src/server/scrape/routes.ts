@@ -1,7 +1,7 @@
 // The routes for targets. Any node answers for the whole cluster, also one that does not scrape.
 import { type AskMembers, targetHandlers } from '../../api/index.ts';
 import { SelectorBudget } from '../../model/index.ts';
-import { type NodeRoute, route, withTenancy } from '../ground/route.ts';
+import { type NodeRoute, route, withTenancy } from '../common/route.ts';
 
 export function scrapeRoutes(askAboutTargets: AskMembers): NodeRoute[] {
   const handlers = targetHandlers(askAboutTargets, async (text) =>

@@ -5,7 +5,7 @@ import { Labels } from '../../model/index.ts';
 import { parseGlobal, storedLabelsOf } from '../../rules/settings/index.ts';
 import { answerQuestion, Scraper } from '../../scrape/index.ts';
 import type { ScrapeJob } from '../../scrape/settings/index.ts';
-import type { RoleContext } from '../ground/role.ts';
+import type { RoleContext } from '../common/role.ts';
 import { scrapeFamilies } from './metrics.ts';
 import { readInPages, readPage } from './paged-reads.ts';
 import type { ScrapeHandlers, ScrapeListener, ScrapeStart } from './protocol.ts';

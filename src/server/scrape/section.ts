@@ -11,7 +11,7 @@ import {
   type ScrapeSettings,
   scrapingAt,
 } from '../../scrape/settings/index.ts';
-import type { FileSection } from '../ground/feature.ts';
+import type { FileSection } from '../common/feature.ts';
 
 const intervalsShape = z.object(inheritedKeys).pick({ scrape_interval: true, scrape_timeout: true });
 

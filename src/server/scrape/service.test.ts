@@ -6,7 +6,7 @@ import { SimWorld } from '../../../sim/world.ts';
 import { minuteMs } from '../../base/index.ts';
 import { Members } from '../../cluster/members/index.ts';
 import { createInlineChannel } from '../../ports/index.ts';
-import type { ListeningNode, NodeView } from '../ground/feature.ts';
+import type { ListeningNode, NodeView } from '../common/feature.ts';
 import { TestLog } from '../../../test/fixtures/server/node.ts';
 import type { ScrapingSettings } from './section.ts';
 import { ScrapeService, type ScrapeServiceOptions } from './service.ts';

@@ -3,7 +3,7 @@ import type { Problem } from '../../api/index.ts';
 import { dayMs, secondMs, minuteText } from '../../base/index.ts';
 import type { Certificates, HttpTls, Validity } from '../../ports/index.ts';
 import type { PeerProtection } from '../cluster/peer-protection.ts';
-import { Metric, type MetricFamily } from '../ground/metric-registry.ts';
+import { Metric, type MetricFamily } from '../common/metric-registry.ts';
 
 const titles = {
   peer: 'The certificate in --peer-tls-cert',

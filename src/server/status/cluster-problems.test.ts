@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { SimWorld } from '../../../sim/world.ts';
 import type { Problem } from '../../api/index.ts';
 import { Members } from '../../cluster/members/index.ts';
-import type { AlertingState } from '../ground/feature.ts';
+import type { AlertingState } from '../common/feature.ts';
 import { ClusterProblems, type MemberProblems, problemsPage } from './cluster-problems.ts';
 
 const unsent: Problem = { level: 'warning', topic: 'alerts', what: 'Alerts do not reach x.', remedy: 'Start it.' };

@@ -1,7 +1,7 @@
 // Jobs of scraping that the cluster would lose with one member or one zone. Samples have three copies, but each job is only on the members
 // whose file has it. While none of them runs, its targets have no `up` either, so no alert notices.
 import type { ListedProblem } from '../../api/index.ts';
-import type { MemberJobs } from '../ground/feature.ts';
+import type { MemberJobs } from '../common/feature.ts';
 
 export interface ScrapingMember {
   readonly name: string;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { memoryBytesMin } from '../ground/memory-plan.ts';
+import { memoryBytesMin } from '../common/memory-plan.ts';
 import type { NodeStatusPage } from '../../api/index.ts';
 import { startTestNode } from '../../../test/fixtures/server/node.ts';
 

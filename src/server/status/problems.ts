@@ -5,7 +5,7 @@ import type { ClusterEvent, MemberState, RepairFailure } from '../../cluster/ind
 import { dayMs } from '../../base/index.ts';
 import type { BugTally } from '../../ports/index.ts';
 import type { ReplayReport } from '../../storage/index.ts';
-import type { FileInForce } from '../ground/feature.ts';
+import type { FileInForce } from '../common/feature.ts';
 import type { OpenPort } from '../http/open-ports.ts';
 import { sizeProblems, unreadableProblems } from './sample-problems.ts';
 

@@ -21,9 +21,9 @@ import type { Disk, HttpHandler } from '../../ports/index.ts';
 import { hasRoom } from '../../storage/index.ts';
 import { expositionContentType, expositionText } from '../metrics/exposition.ts';
 import { selfMetrics } from '../metrics/self-metrics.ts';
-import { optionFlags } from '../ground/options.ts';
-import { type NodeRoute, plainAnswer, route, showingOwnState, withTenancy } from '../ground/route.ts';
-import type { NodeFacts } from '../ground/config.ts';
+import { optionFlags } from '../common/options.ts';
+import { type NodeRoute, plainAnswer, route, showingOwnState, withTenancy } from '../common/route.ts';
+import type { NodeFacts } from '../common/config.ts';
 import type { ShownConfigSources } from './shown-config.ts';
 import type { NodeReporter } from './reporter.ts';
 

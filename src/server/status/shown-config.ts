@@ -5,10 +5,10 @@ import { printYaml } from '../../documents/yaml/index.ts';
 import type { HttpRequest } from '../../ports/index.ts';
 import { formatDuration } from '../../promql/numbers/index.ts';
 import type { ScrapeJob } from '../../scrape/settings/index.ts';
-import { optionFlags } from '../ground/options.ts';
+import { optionFlags } from '../common/options.ts';
 import type { NodeConfiguration } from '../config-files/configuration.ts';
-import type { NodeConfig } from '../ground/config.ts';
-import type { NodeGlobals } from '../ground/global-settings.ts';
+import type { NodeConfig } from '../common/config.ts';
+import type { NodeGlobals } from '../common/global-settings.ts';
 import type { ScrapeService } from '../scrape/index.ts';
 
 /** The Operator may have megabytes of jobs, too much to print on this thread. `scrape_pools/config` has each of them. */

@@ -1,7 +1,7 @@
 // The bucket as a thread of storage reaches it: through the main thread.
 import { RpcPeer, TimbalaError } from '../../base/index.ts';
 import { type BucketPort, rangesBytesMax } from '../../storage/index.ts';
-import type { RoleContext } from '../ground/role.ts';
+import type { RoleContext } from '../common/role.ts';
 import { answerHeaderBytes, answerStates, answerViews, type BucketHandlers } from './bucket-protocol.ts';
 
 /** To be called once in a thread. */

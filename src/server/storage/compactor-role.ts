@@ -10,7 +10,7 @@ import { Compactor, stateFiles, StateFiles } from '../../storage/index.ts';
 import { bucketOf } from './bucket-client.ts';
 import type { CompactorHandlers, CompactorEvents } from './ingester-protocol.ts';
 import { ReaderConnections } from './readers.ts';
-import { type RoleContext, type StorageStart, storagePorts } from '../ground/role.ts';
+import { type RoleContext, type StorageStart, storagePorts } from '../common/role.ts';
 
 export async function startCompactorRole(role: RoleContext): Promise<void> {
   const start = role.start as StorageStart;

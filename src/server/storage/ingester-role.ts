@@ -15,7 +15,7 @@ import type { IngesterHandlers, IngesterQuestions } from './ingester-protocol.ts
 import { threadStarter } from './ingester-threads.ts';
 import { type BodyMessage, packResult, type ResultMessage } from './write-messages.ts';
 import { ReaderConnections } from './readers.ts';
-import { type RoleContext, type StorageStart, storagePorts } from '../ground/role.ts';
+import { type RoleContext, type StorageStart, storagePorts } from '../common/role.ts';
 
 export async function startIngesterRole(role: RoleContext): Promise<void> {
   const start = role.start as StorageStart;

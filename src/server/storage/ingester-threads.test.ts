@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { errorMessage } from '../../base/index.ts';
 import { ThreadWorkers } from '../../node/index.ts';
 import { IngesterThreads, threadStarter } from './ingester-threads.ts';
-import type { StorageStart } from '../ground/role.ts';
+import type { StorageStart } from '../common/role.ts';
 
 const source = `
   import { workerStart } from '${new URL('../../node/workers.ts', import.meta.url)}';

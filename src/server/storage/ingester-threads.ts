@@ -2,7 +2,7 @@
 // limits of their role and end with the node. Each gets a channel `ingester`, whose other end the ingester has.
 import { errorMessage, reportIfBug, RpcPeer, TimbalaError } from '../../base/index.ts';
 import type { Channel, WorkerHandle, Workers } from '../../ports/index.ts';
-import type { StorageStart } from '../ground/role.ts';
+import type { StorageStart } from '../common/role.ts';
 
 interface ThreadOrder {
   readonly id: number;

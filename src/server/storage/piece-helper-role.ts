@@ -1,6 +1,6 @@
 // A helper of the piece worker or the share worker. Its priority is below that of the compactor, which flushes on a node with few CPUs.
 import { servePieceHelper } from '../../storage/index.ts';
-import { type RoleContext, storagePorts, type StorageStart } from '../ground/role.ts';
+import { type RoleContext, storagePorts, type StorageStart } from '../common/role.ts';
 import { bucketOf } from './bucket-client.ts';
 
 export function startPieceHelperRole(role: RoleContext): void {

@@ -3,7 +3,7 @@
 import { errorMessage, reportIfBug } from '../../base/index.ts';
 import type { Disk, Log } from '../../ports/index.ts';
 import { stateFiles, StateFiles } from '../../storage/index.ts';
-import { formatHostPort, type NodeConfig } from '../ground/config.ts';
+import { formatHostPort, type NodeConfig } from '../common/config.ts';
 
 /** Call it after the storage has opened: a directory that the node refuses must stay unchanged. */
 export function logRetentionChange({ given, httpAdvertise }: NodeConfig, disk: Disk, log: Log): void {

@@ -3,7 +3,7 @@ import { present } from '../../base/index.ts';
 import { PieceFiles, Reader } from '../../storage/index.ts';
 import { bucketOf } from './bucket-client.ts';
 import { connectPieceHelpers } from './piece-helpers.ts';
-import { type RoleContext, storagePorts, type StorageStart } from '../ground/role.ts';
+import { type RoleContext, storagePorts, type StorageStart } from '../common/role.ts';
 
 export function openRoleReader(role: RoleContext, cacheBytesMax: number, bucket = bucketOf(role)): Promise<Reader> {
   const { ports, start, channels } = role;

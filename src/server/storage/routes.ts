@@ -11,7 +11,7 @@ import { errorMessage, reportIfBug } from '../../base/index.ts';
 import type { Matcher } from '../../model/index.ts';
 import type { Clock, HttpHandler } from '../../ports/index.ts';
 import { defaultIngesterLimits } from '../../storage/index.ts';
-import { noAnswer, type NodeRoute, route } from '../ground/route.ts';
+import { noAnswer, type NodeRoute, route } from '../common/route.ts';
 import type { StorageThreads } from './storage-threads.ts';
 import { DeleteAllowance } from '../tenants/delete-allowance.ts';
 import { DeleteRoom } from './delete-room.ts';

@@ -3,8 +3,8 @@
 import { errorMessage, hasCode, RpcPeer, TimbalaError } from '../../base/index.ts';
 import { type Channel, type Clock, type Log, sleep, type WorkerHandle, type Workers } from '../../ports/index.ts';
 import { WriterPool } from '../../storage/index.ts';
-import { compactorCloseMs } from '../ground/bounds.ts';
-import type { StorageStart } from '../ground/role.ts';
+import { compactorCloseMs } from '../common/bounds.ts';
+import type { StorageStart } from '../common/role.ts';
 import { CompactorReports } from './compactor-reports.ts';
 import type { CompactorEvents, CompactorHandlers, IngesterHandlers, IngesterQuestions } from './ingester-protocol.ts';
 import { IngesterThreads } from './ingester-threads.ts';

@@ -2,7 +2,7 @@
 // writer of merges has a low priority.
 import { serveWriter } from '../../storage/index.ts';
 import { bucketOf } from './bucket-client.ts';
-import { type RoleContext, type StorageStart, storagePorts } from '../ground/role.ts';
+import { type RoleContext, type StorageStart, storagePorts } from '../common/role.ts';
 
 export interface WriterStart extends StorageStart {
   readonly kind: 'flush' | 'merge';

@@ -6,8 +6,8 @@ import { type HttpRequest, onNextTick, type Timer } from '../../ports/index.ts';
 import { anyTenant, type NotedRead, ReadNoter, ruleReader, UsageRecord } from '../../usage/index.ts';
 import { RecordExchange, type RecordExchangeOptions, RecordFile, type RecordFileOptions } from '../../usage/index.ts';
 import { type ReportOrder, unreadDaysMin } from '../../usage/index.ts';
-import type { FeatureProblems, ListeningNode, NodeFeature } from '../ground/feature.ts';
-import { type NodeRoute, route } from '../ground/route.ts';
+import type { FeatureProblems, ListeningNode, NodeFeature } from '../common/feature.ts';
+import { type NodeRoute, route } from '../common/route.ts';
 
 /** A series is active for at least 20 minutes, so no metric comes and goes between two surveys. */
 const surveyGapMs = 10 * minuteMs;

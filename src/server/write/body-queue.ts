@@ -5,9 +5,9 @@ import { type Span, TimbalaError } from '../../base/index.ts';
 import { type Clock, sleep } from '../../ports/index.ts';
 import type { PastSamples, WriteRejection } from '../../storage/index.ts';
 import { BodyBuffers } from './body-buffers.ts';
-import { BodyRoom } from '../ground/body-room.ts';
-import { writeQueueBytesMax } from '../ground/bounds.ts';
-import { type SettingOrigins, withSettingNotes } from '../ground/setting-notes.ts';
+import { BodyRoom } from '../common/body-room.ts';
+import { writeQueueBytesMax } from '../common/bounds.ts';
+import { type SettingOrigins, withSettingNotes } from '../common/setting-notes.ts';
 
 const pauseMs = 250;
 /** A tenant alone can fill half of the room. */

@@ -4,7 +4,7 @@ import type { WriteBody, WriteResult } from '../../api/index.ts';
 import type { RpcPeer } from '../../base/index.ts';
 import type { Clock } from '../../ports/index.ts';
 import { BodyQueue } from './body-queue.ts';
-import type { SettingOrigins } from '../ground/setting-notes.ts';
+import type { SettingOrigins } from '../common/setting-notes.ts';
 import type { IngesterHandlers } from '../storage/ingester-protocol.ts';
 import { packBody, type ResultMessage, unpackResult } from '../storage/write-messages.ts';
 

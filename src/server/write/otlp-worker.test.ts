@@ -12,7 +12,7 @@ import { usualOtlpSettings } from '../../wire/index.ts';
 import { atMs, attributesOf, otlpJson } from '../../../test/fixtures/wire/otlp-requests.ts';
 import { InlineWorkers } from '../inline-workers.ts';
 import { OtlpWorker } from './otlp-worker.ts';
-import type { ThreadPorts } from '../ground/role.ts';
+import type { ThreadPorts } from '../common/role.ts';
 
 /** The role uses no other port. */
 const inline = new InlineWorkers({ random: new SimRandom(1) } as unknown as ThreadPorts);

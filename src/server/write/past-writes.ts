@@ -12,10 +12,10 @@ import { dayMs, hourMs, minuteText, timeText, weekMs } from '../../base/index.ts
 import { defaultTenant, hasTenant, onlyTenant, type Tenants } from '../../model/index.ts';
 import type { Clock, Log } from '../../ports/index.ts';
 import type { PastSamples } from '../../storage/index.ts';
-import type { FeatureProblems, NodeFeature, NodeView } from '../ground/feature.ts';
-import { JoinedLines } from '../ground/joined-lines.ts';
-import { type MetricFamily, single } from '../ground/metric-registry.ts';
-import { type NodeRoute, route } from '../ground/route.ts';
+import type { FeatureProblems, NodeFeature, NodeView } from '../common/feature.ts';
+import { JoinedLines } from '../common/joined-lines.ts';
+import { type MetricFamily, single } from '../common/metric-registry.ts';
+import { type NodeRoute, route } from '../common/route.ts';
 
 /** With more senders in a minute, the further addresses of a user share a line. */
 const sendersMax = 200;

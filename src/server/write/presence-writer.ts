@@ -3,7 +3,7 @@ import { errorMessage, minuteMs, reportIfBug, secondMs } from '../../base/index.
 import { presenceSeries, type SiteWork } from '../../model/index.ts';
 import { type Clock, type Log, onNextTick, type Timer } from '../../ports/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../wire/index.ts';
-import { selfScrapeIntervalMs } from '../ground/bounds.ts';
+import { selfScrapeIntervalMs } from '../common/bounds.ts';
 import type { BodyQueue } from './body-queue.ts';
 
 export interface PresenceOptions {

@@ -9,9 +9,9 @@ import { Labels, ownJob } from '../../model/index.ts';
 import { type Clock, type Log, type Timer, waitAtMost } from '../../ports/index.ts';
 import { encodeLabelFields, encodeWriteRequest, wrapSnappy, WriteRequestBuilder } from '../../wire/index.ts';
 import type { BodyQueue } from './body-queue.ts';
-import { selfScrapeIntervalMs } from '../ground/bounds.ts';
+import { selfScrapeIntervalMs } from '../common/bounds.ts';
 import { scrapedLabels } from '../metrics/exposition.ts';
-import type { MetricFamily } from '../ground/metric-registry.ts';
+import type { MetricFamily } from '../common/metric-registry.ts';
 
 type JobHealth = ShownTarget['health'] | undefined;
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { decisions, nameOfStore, SeenLives } from '../../../src/cluster/index.ts';
 import type { Log } from '../../../src/ports/index.ts';
-import { parseConfig } from '../../../src/server/ground/config.ts';
+import { parseConfig } from '../../../src/server/common/config.ts';
 import { logRetentionChange } from '../../../src/server/storage/retention-log.ts';
 import { StateFiles } from '../../../src/storage/index.ts';
 import { loadDisk } from '../releases/disk-files.ts';
