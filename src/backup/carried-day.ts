@@ -1,6 +1,6 @@
 // A day of which the origin can't read all samples. The backup keeps the pieces of the one before it, and adds the *rest*: what can still
 // be read, because that may have late samples.
-import { liesIn, type PieceWindow } from '../model/index.ts';
+import { liesIn, type HalfOpenRange } from '../model/index.ts';
 import type { OpenSpan, OriginFacts, RememberedDelete } from './contracts.ts';
 import { type BackupList, daysOf, type SavedSpan } from './list.ts';
 import type { SavedPiece } from './saved-piece.ts';
@@ -8,7 +8,7 @@ import { areEqualDigests, joined } from './spans.ts';
 
 /** `saveRest` is called only if the rest may have something new. */
 export async function carriedDay(
-  day: PieceWindow,
+  day: HalfOpenRange,
   before: BackupList,
   { deletes }: OriginFacts,
   rest: OpenSpan,

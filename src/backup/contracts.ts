@@ -4,7 +4,7 @@
 // Time is divided into *spans*: aligned, half-open windows of 2 h, 1 d, 8 d or 32 d (storage/windows.ts). Samples travel as pieces
 // (docs/formats/pieces.md). The *own metrics* are the series that nodes store about themselves. They and the state of rules are *local*:
 // two sites never have the same.
-import type { FormerNode, Digest, Matcher, PieceChunk, PieceWindow, StoredWindow } from '../model/index.ts';
+import type { FormerNode, Digest, Matcher, PieceChunk, HalfOpenRange, StoredWindow } from '../model/index.ts';
 
 /** A delete that a store remembers. */
 export interface RememberedDelete {
@@ -59,7 +59,7 @@ export interface OriginFacts {
    * Spans in which a running origin knows that no owner can read some of its samples. They do not overlap. In them `totalOf` is undefined,
    * `open` gives the rest with a warning, and `isOnAllOwners` is false. A backup has none.
    */
-  readonly unreadable: readonly PieceWindow[];
+  readonly unreadable: readonly HalfOpenRange[];
   /** The origin has none of their samples, unless a restore was told to bring them back. */
   readonly deletes: readonly RememberedDelete[];
   readonly heardDeletes?: readonly HeardDelete[];
@@ -122,9 +122,9 @@ export interface SpanOrigin {
    * Each sample counts once. Undefined if only the pieces can tell: copies may differ, or a list lacks `rules`. For `all`,
    * a span of the present catalog usually needs no samples. A backup takes days and longer spans.
    */
-  totalOf(span: PieceWindow, of: keyof SpanTotals): Promise<Digest | undefined>;
+  totalOf(span: HalfOpenRange, of: keyof SpanTotals): Promise<Digest | undefined>;
   /** `span`: a day, or for a running origin also 2 h. */
-  open(span: PieceWindow): Promise<OpenSpan>;
+  open(span: HalfOpenRange): Promise<OpenSpan>;
   /** Type, help and unit of metrics (docs/formats/metadata.md). */
   metadata(): Promise<Uint8Array>;
   /** The cluster documents (docs/formats/documents.md). Empty if there are none. */
@@ -157,12 +157,12 @@ export interface Destination extends RunningOrigin {
    */
   settledFacts(): Promise<OriginFacts>;
   /** Whether all owners have this total in the span. A `store` that failed may have reached only some of them. */
-  isOnAllOwners(span: PieceWindow, total: Digest): Promise<boolean>;
+  isOnAllOwners(span: HalfOpenRange, total: Digest): Promise<boolean>;
   /**
    * Resolves when every owner has the chosen samples durably, with their number. Storing a sample again does no harm. Throws
    * RESTORE_DELETES_CHANGED, and stores nothing, if the destination has a delete that the caller has not seen.
    */
-  store(day: PieceWindow, pieces: readonly ReadablePiece[], choice: SampleChoice): Promise<number>;
+  store(day: HalfOpenRange, pieces: readonly ReadablePiece[], choice: SampleChoice): Promise<number>;
   /** Remembers them durably, and deletes nothing. */
   storeDeletes(deletes: readonly HeardDelete[]): Promise<void>;
   /**
@@ -170,7 +170,7 @@ export interface Destination extends RunningOrigin {
    * that a limit by size needs. `restoredFromMs`: no earlier sample was stored; infinite if none was. Resolves with the spans in which a
    * member still can't read all. Throws RESTORE_NO_ROOM, as `store` does.
    */
-  settle(restoredFromMs: number): Promise<readonly PieceWindow[]>;
+  settle(restoredFromMs: number): Promise<readonly HalfOpenRange[]>;
   /** Adds what `metadata` of an origin gave, durably. */
   storeMetadata(metadata: Uint8Array): Promise<void>;
   /** Adds those of an origin's documents that the destination has never had. Resolves to their number. */

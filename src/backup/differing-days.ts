@@ -1,7 +1,7 @@
 // Finds the days in which two origins have other samples, from coarse to fine. A running origin has the total of a whole window in its
 // indexes, but must read samples for a day in it, and for the share of its own metrics.
 import { dayMs } from '../base/index.ts';
-import type { PieceWindow, StoredWindow } from '../model/index.ts';
+import type { HalfOpenRange, StoredWindow } from '../model/index.ts';
 import { lengthOf, outermost, overlapMs, spanName, spansOver } from './spans.ts';
 
 export interface DayProgress {
@@ -19,17 +19,17 @@ export interface DaySearch {
   /** Inclusive. A day that it cuts is compared as a whole. */
   readonly range: { readonly startMs: number; readonly endMs: number };
   /** Asked about a window first. If it may differ, its days are asked about. */
-  readonly mayDiffer: (span: PieceWindow) => Promise<boolean>;
+  readonly mayDiffer: (span: HalfOpenRange) => Promise<boolean>;
   readonly onProgress?: (progress: DayProgress) => void;
   /** Called for each day that may differ, the newest first. */
-  readonly onDay: (day: PieceWindow) => Promise<void>;
+  readonly onDay: (day: HalfOpenRange) => Promise<void>;
 }
 
 export async function visitDifferingDays(search: DaySearch): Promise<void> {
   const { windows, visited, range, onProgress } = search;
   const sized = visited === 'of-first' ? windows[0] : windows.flat();
-  const isInRange = ({ startMs, endMs }: PieceWindow): boolean => endMs > range.startMs && startMs <= range.endMs;
-  const weightOf = (span: PieceWindow): number =>
+  const isInRange = ({ startMs, endMs }: HalfOpenRange): boolean => endMs > range.startMs && startMs <= range.endMs;
+  const weightOf = (span: HalfOpenRange): number =>
     sized.reduce((sum, window) => sum + ((window.sizeBytes + 1) * overlapMs(window, span)) / lengthOf(window), 0);
   const spans = outermost(
     windows.flat().flatMap((window) => (lengthOf(window) < dayMs ? spansOver(window, dayMs) : window)),

@@ -1,7 +1,7 @@
 // The *list* of a backup names its pieces (docs/formats/backup.md). Writing it as complete is the commit. No list depends on another.
 // The lists of release 0.3.0 lack the optional fields, except `documents`.
 import { dayMs, TimbalaError, utf8Text } from '../base/index.ts';
-import type { Digest, PieceWindow } from '../model/index.ts';
+import type { Digest, HalfOpenRange } from '../model/index.ts';
 import { getIfThere, type ObjectStore, type StoredObject } from '../ports/index.ts';
 import type { HeardDelete, RememberedDelete, SpanTotals } from './contracts.ts';
 import { fromJson, toJson } from './json.ts';
@@ -10,7 +10,7 @@ import { addTotals } from './spans.ts';
 
 const version = 1;
 
-export interface SavedSpan extends PieceWindow {
+export interface SavedSpan extends HalfOpenRange {
   /** Undefined if a sample may be in several pieces. The next run then saves the span again. */
   readonly totals: SpanTotals | undefined;
   readonly pieces: readonly SavedPiece[];

@@ -2,7 +2,7 @@
 // counters would fall and their gauges would show two states at once, for good. So the destination gets only the times in which it was
 // away. Each site's presence (model/presence.ts) tells those.
 import { dayMs, hourMs, minuteMs, secondMs } from '../base/index.ts';
-import { areRivals, type Labels, Matcher, type PieceWindow, presenceName } from '../model/index.ts';
+import { areRivals, type Labels, Matcher, type HalfOpenRange, presenceName } from '../model/index.ts';
 import type { RememberedDelete, SpanOrigin } from './contracts.ts';
 import { CopiedSpan, type ScratchPorts } from './copied-span.ts';
 import { overlapMs, spansOver } from './spans.ts';
@@ -22,13 +22,13 @@ export interface StoredPresence {
 
 /** Each method throws unless it has read all. */
 export interface PresenceReader {
-  samples(span: PieceWindow): Promise<StoredPresence[]>;
+  samples(span: HalfOpenRange): Promise<StoredPresence[]>;
   /** The span may be infinite. */
-  series(span: PieceWindow): Promise<Labels[]>;
+  series(span: HalfOpenRange): Promise<Labels[]>;
 }
 
 /** Sorted, and without overlaps. */
-function united(spans: readonly PieceWindow[]): PieceWindow[] {
+function united(spans: readonly HalfOpenRange[]): HalfOpenRange[] {
   const all: { startMs: number; endMs: number }[] = [];
   for (const { startMs, endMs } of spans.toSorted((a, b) => a.startMs - b.startMs)) {
     const last = all.at(-1);
@@ -38,17 +38,17 @@ function united(spans: readonly PieceWindow[]): PieceWindow[] {
   return all;
 }
 
-const around = (timesMs: readonly number[], marginMs: number): PieceWindow[] =>
+const around = (timesMs: readonly number[], marginMs: number): HalfOpenRange[] =>
   united(timesMs.map((timeMs) => ({ startMs: timeMs - marginMs, endMs: timeMs + marginMs })));
 
-const common = (some: readonly PieceWindow[], others: readonly PieceWindow[]): PieceWindow[] =>
+const common = (some: readonly HalfOpenRange[], others: readonly HalfOpenRange[]): HalfOpenRange[] =>
   some.flatMap((a) =>
     others
       .filter((b) => overlapMs(a, b) > 0)
       .map((b) => ({ startMs: Math.max(a.startMs, b.startMs), endMs: Math.min(a.endMs, b.endMs) })),
   );
 
-const skipping = (matchers: readonly Matcher[], { startMs, endMs }: PieceWindow): RememberedDelete => ({
+const skipping = (matchers: readonly Matcher[], { startMs, endMs }: HalfOpenRange): RememberedDelete => ({
   id: 'presence',
   selectors: [matchers],
   startMs,
@@ -58,7 +58,7 @@ const skipping = (matchers: readonly Matcher[], { startMs, endMs }: PieceWindow)
 /** A backup has no queries, so its days are copied. A sync asks for neighbouring days in turn, and the presence is small. */
 export function savedPresence(origin: SpanOrigin, scratch: ScratchPorts): Pick<PresenceReader, 'samples'> {
   const days = new Map<number, Promise<StoredPresence[]>>();
-  const read = (day: PieceWindow): Promise<StoredPresence[]> =>
+  const read = (day: HalfOpenRange): Promise<StoredPresence[]> =>
     withSpan(origin, day, async ({ pieces }) => {
       using copy = await CopiedSpan.of(pieces, day, scratch);
       return copy.timesOf(presenceName);
@@ -75,7 +75,7 @@ export function savedPresence(origin: SpanOrigin, scratch: ScratchPorts): Pick<P
 
 export class LiveSites {
   /** The times that were left out so far. */
-  leftOut: readonly PieceWindow[] = [];
+  leftOut: readonly HalfOpenRange[] = [];
   hasLeftOutLoopback = false;
   readonly #source: Pick<PresenceReader, 'samples'>;
   readonly #destination: PresenceReader;
@@ -86,12 +86,12 @@ export class LiveSites {
   }
 
   /** What must stay out of a span, in the form of skipped deletes. `nowMs` is the destination's. Throws the errors of the readers. */
-  async skippedIn(span: PieceWindow, nowMs: number): Promise<RememberedDelete[] | 'all'> {
+  async skippedIn(span: HalfOpenRange, nowMs: number): Promise<RememberedDelete[] | 'all'> {
     const widened = (marginMs: number) => ({ startMs: span.startMs - marginMs, endMs: span.endMs + marginMs });
     const ofSource = await this.#source.samples(widened(nearMs));
     if (ofSource.length === 0) return [];
     const nearSource = ofSource.map(({ labels, timesMs }) => ({ labels, spans: around(timesMs, nearMs) }));
-    const nearRivalsOf = (own: Labels): PieceWindow[] =>
+    const nearRivalsOf = (own: Labels): HalfOpenRange[] =>
       united(nearSource.flatMap(({ labels, spans }) => (areRivals(own, labels) ? spans : [])));
     const present = (await this.#destination.samples(widened(seamMs))).flatMap(({ labels, timesMs }) => {
       const spans = around(timesMs, seamMs);

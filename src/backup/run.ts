@@ -5,7 +5,7 @@
 // earlier prune spares two kinds of pieces: those that the newest complete list names, and those that are too young (`isOutlived`). So the
 // run keeps only pieces of these kinds.
 import { dayMs, errorMessage, hasCode, minuteMs, reportIfBug, TimbalaError } from '../base/index.ts';
-import { liesIn, type PieceWindow, type StoredWindow } from '../model/index.ts';
+import { liesIn, type HalfOpenRange, type StoredWindow } from '../model/index.ts';
 import { type Clock, type ObjectStore, type Random, randomHex } from '../ports/index.ts';
 import { carriedDay } from './carried-day.ts';
 import type { OpenSpan, OriginFacts, ReadablePiece, RunningOrigin } from './contracts.ts';
@@ -102,7 +102,7 @@ class BackupRun {
   readonly #spans: SavedSpan[] = [];
   readonly #saved: SavedSpan[] = [];
   readonly #warnings = new Set<string>();
-  readonly #carried: PieceWindow[] = [];
+  readonly #carried: HalfOpenRange[] = [];
   /** The starts of the spans that need no further look. Several windows may lie in one day. */
   readonly #done = new Set<number>();
   #progress: BackupProgress = { share: 0, samplesCount: 0, writtenBytes: 0, span: '' };
@@ -211,7 +211,7 @@ class BackupRun {
   }
 
   /** `share`: of the whole work. */
-  async #window(window: PieceWindow, share: number): Promise<void> {
+  async #window(window: HalfOpenRange, share: number): Promise<void> {
     const { nowMs, retainedFromMs } = this.#facts;
     // Today is one span too if some of it can't be read.
     const spans = spansOver(window, dayMs)
@@ -236,7 +236,7 @@ class BackupRun {
   }
 
   /** The origin has the total of a whole window in its indexes, and must read samples for that of a day in it. */
-  async #keepsWhole(window: PieceWindow): Promise<boolean> {
+  async #keepsWhole(window: HalfOpenRange): Promise<boolean> {
     // Owners remove expired samples at different times.
     if (window.startMs < this.#facts.retainedFromMs) return false;
     const inside = this.#earlier.filter((span) => liesIn(span, window));
@@ -251,7 +251,7 @@ class BackupRun {
     return true;
   }
 
-  async #equalEarlier(span: PieceWindow): Promise<SavedSpan | undefined> {
+  async #equalEarlier(span: HalfOpenRange): Promise<SavedSpan | undefined> {
     const same = this.#earlier.filter((other) => other.totals && liesIn(other, span) && liesIn(span, other));
     if (same.length === 0) return undefined;
     const total = await this.#options.origin.totalOf(span, 'all');
@@ -259,11 +259,11 @@ class BackupRun {
     return equal && withoutCarried(equal);
   }
 
-  #isUnreadable(span: PieceWindow): boolean {
+  #isUnreadable(span: HalfOpenRange): boolean {
     return this.#facts.unreadable.some((window) => overlapMs(window, span) > 0);
   }
 
-  async #carry(day: PieceWindow, before: BackupList): Promise<SavedSpan> {
+  async #carry(day: HalfOpenRange, before: BackupList): Promise<SavedSpan> {
     const carried = await withSpan(this.#options.origin, day, (rest) =>
       carriedDay(day, before, this.#facts, rest, async () => (await this.#saveOpen(day, rest)).pieces),
     );
@@ -271,14 +271,14 @@ class BackupRun {
     return carried;
   }
 
-  #save(span: PieceWindow): Promise<SavedSpan> {
+  #save(span: HalfOpenRange): Promise<SavedSpan> {
     return withSpan(this.#options.origin, span, (open) => {
       this.#admit(span, open.warnings);
       return this.#saveOpen(span, open);
     });
   }
 
-  async #saveOpen(span: PieceWindow, open: OpenSpan): Promise<SavedSpan> {
+  async #saveOpen(span: HalfOpenRange, open: OpenSpan): Promise<SavedSpan> {
     const pieces: SavedPiece[] = [];
     for (const piece of open.pieces) pieces.push(await this.#savePiece(spanName(span), piece));
     const saved = { startMs: span.startMs, endMs: span.endMs, totals: open.totals, pieces };
@@ -287,7 +287,7 @@ class BackupRun {
     return saved;
   }
 
-  #admit(span: PieceWindow, warnings: readonly string[]): void {
+  #admit(span: HalfOpenRange, warnings: readonly string[]): void {
     if (warnings.length > 0 && !this.#options.isPartial) {
       const remedy =
         'Bring the nodes or the bucket back and run it again, or add --partial to back up the available samples';

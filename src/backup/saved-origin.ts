@@ -1,6 +1,6 @@
 // A backup as the origin of a restore or a comparison. Reading it writes nothing to its store.
 import { present } from '../base/index.ts';
-import { type Digest, liesIn, type PieceWindow } from '../model/index.ts';
+import { type Digest, liesIn, type HalfOpenRange } from '../model/index.ts';
 import type { ObjectStore } from '../ports/index.ts';
 import { missedDeletesOf } from './carried-day.ts';
 import type { OpenSpan, SpanOrigin, OriginFacts, ReadablePiece, RememberedDelete, SpanTotals } from './contracts.ts';
@@ -42,12 +42,12 @@ export class SavedOrigin implements SpanOrigin {
     return { id, nowMs, retainedFromMs, windows, unreadable: [], deletes, ...others, areDeletesSettled };
   }
 
-  async totalOf(span: PieceWindow, of: keyof SpanTotals): Promise<Digest | undefined> {
+  async totalOf(span: HalfOpenRange, of: keyof SpanTotals): Promise<Digest | undefined> {
     const inside = this.#days.filter((day) => liesIn(day, span)).map(({ totals }) => totals);
     return inside.reduce(addTotals, noTotals)?.[of];
   }
 
-  async open({ startMs }: PieceWindow): Promise<OpenSpan> {
+  async open({ startMs }: HalfOpenRange): Promise<OpenSpan> {
     const day = this.#days.find((each) => each.startMs === startMs);
     const pieces: ReadablePiece[] = [];
     for (const piece of day?.pieces ?? []) pieces.push(await this.#opener.open(piece));

@@ -1,7 +1,7 @@
 // A restore or a sync: gives a destination the days of an origin that it does not have already, the newest first. It only adds samples,
 // and keeps no state: after an interruption, the days that were stored have equal totals.
 import { dayMs } from '../base/index.ts';
-import { type Digest, type Matcher, ofTenants, type PieceWindow, ruleState } from '../model/index.ts';
+import { type Digest, type Matcher, ofTenants, type HalfOpenRange, ruleState } from '../model/index.ts';
 import { metadataOfTenant } from '../storage/index.ts';
 import type { Destination, HeardDelete, SpanOrigin, OriginFacts, RememberedDelete, SampleChoice } from './contracts.ts';
 import { type DayProgress, visitDifferingDays } from './differing-days.ts';
@@ -38,7 +38,7 @@ export interface TransferResult {
   /** Which samples the origin may lack. */
   readonly warnings: readonly string[];
   /** Spans in which the destination still has samples that it can't read. */
-  readonly unreadable: readonly PieceWindow[];
+  readonly unreadable: readonly HalfOpenRange[];
 }
 
 export class SampleTransfer {
@@ -123,14 +123,14 @@ export class SampleTransfer {
     return { daysCount, samplesCount, warnings: [...warnings], unreadable: await destination.settle(restoredFromMs) };
   }
 
-  async #leftOutOf(day: PieceWindow): Promise<RememberedDelete[] | 'all'> {
+  async #leftOutOf(day: HalfOpenRange): Promise<RememberedDelete[] | 'all'> {
     const { startMs, endMs } = this.#choice;
     const chosen = { startMs: Math.max(day.startMs, startMs), endMs: Math.min(day.endMs, endMs + 1) };
     return (await this.#options.liveSites?.skippedIn(chosen, this.#destinationFacts.nowMs)) ?? [];
   }
 
   /** False if the destination has what the origin has in the span, and nothing else but local series. */
-  async #mayLack(span: PieceWindow): Promise<boolean> {
+  async #mayLack(span: HalfOpenRange): Promise<boolean> {
     const { origin, destination } = this.#options;
     const { withOwnMetrics, selectors } = this.#choice;
     // Sending an empty day costs no more than finding out that it is empty.
@@ -150,14 +150,14 @@ export class SampleTransfer {
   }
 
   /** Whether what the origin has more than the destination is only a state of rules that would not be sent. */
-  async #isRuleState(span: PieceWindow, surplus: Digest): Promise<boolean> {
+  async #isRuleState(span: HalfOpenRange, surplus: Digest): Promise<boolean> {
     const { origin, destination, withOwnMetrics } = this.#options;
     if (withOwnMetrics) return false;
     const [sent, held] = await Promise.all([origin.totalOf(span, 'rules'), destination.totalOf(span, 'rules')]);
     return sent !== undefined && held !== undefined && areEqualDigests(surplus, subtractDigests(sent, held));
   }
 
-  #store(day: PieceWindow, skipped: readonly RememberedDelete[], warnings: Set<string>): Promise<number> {
+  #store(day: HalfOpenRange, skipped: readonly RememberedDelete[], warnings: Set<string>): Promise<number> {
     const choice = { ...this.#choice, skippedDeletes: [...this.#choice.skippedDeletes, ...skipped] };
     return withSpan(this.#options.origin, day, async (open) => {
       for (const warning of open.warnings) warnings.add(warning);

@@ -1,6 +1,6 @@
 // Uses the samples of a span, which a running origin may lose meanwhile.
 import { hasCode } from '../base/index.ts';
-import type { PieceWindow } from '../model/index.ts';
+import type { HalfOpenRange } from '../model/index.ts';
 import type { OpenSpan, SpanOrigin } from './contracts.ts';
 
 const attemptsMax = 3;
@@ -8,7 +8,7 @@ const attemptsMax = 3;
 /** Opens the span again if `use` throws SPAN_LOST. */
 export async function withSpan<Result>(
   origin: SpanOrigin,
-  span: PieceWindow,
+  span: HalfOpenRange,
   use: (open: OpenSpan) => Promise<Result>,
 ): Promise<Result> {
   for (let attempt = 1; ; attempt++) {

@@ -1,7 +1,7 @@
 // Sends write requests to a running node, and repeats them while it is busy or restarts. An import also reads, because
 // only that shows whether a stored value wins over one of its own.
 import { hasCode, minuteMs, secondMs, TimbalaError } from '../base/index.ts';
-import { type ClosedPast, Labels, type PieceWindow, type Rejection } from '../model/index.ts';
+import { type ClosedPast, Labels, type HalfOpenRange, type Rejection } from '../model/index.ts';
 import { type Clock, sleep } from '../ports/index.ts';
 import { importFlagsHeader, type ReadMatcher, reasonsHeader, skippedHeader, skippedIn } from '../wire/index.ts';
 import {
@@ -106,7 +106,7 @@ const posted = (form: URLSearchParams): NodeRequest => ({
 export async function isEmptyAtNode(
   node: AskedNode,
   matchers: readonly ReadMatcher[],
-  { startMs, endMs }: PieceWindow,
+  { startMs, endMs }: HalfOpenRange,
 ): Promise<boolean> {
   const texts = matchers.map(({ name, operator, value }) => JSON.stringify(name) + operator + JSON.stringify(value));
   const [start, end] = [String(startMs / secondMs), String((endMs - 1) / secondMs)];

@@ -1,7 +1,7 @@
 // The *area* of an origin: the series at a node that its samples can meet. These have the labels which the origin gives to its own.
 // Derived samples meet every copy of their series, because they only fill hours in which none has a sample.
 import { type AskedNode, isEmptyAtNode } from '../client/index.ts';
-import { Matcher, metricNameLabel, patternOf, type PieceWindow } from '../model/index.ts';
+import { Matcher, metricNameLabel, patternOf, type HalfOpenRange } from '../model/index.ts';
 import { hiddenIn, type ImportOrigin, ownReplicaLabel } from './stored-labels.ts';
 
 /** With these matchers, a read keeps the servers of a pair apart, and the usage report does not count it. */
@@ -23,7 +23,7 @@ export function areaOf(origin: ImportOrigin): Matcher[] {
 export async function areEmptyAreas(
   node: AskedNode,
   areas: readonly (readonly Matcher[])[],
-  time: PieceWindow,
+  time: HalfOpenRange,
 ): Promise<boolean> {
   for (const area of areas)
     if (!(await isEmptyAtNode(node, [...area, new Matcher(metricNameLabel, '!=', ''), ...asStored], time)))

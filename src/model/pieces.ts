@@ -2,22 +2,22 @@
 // one window, as the files of finished parts (docs/formats/pieces.md).
 import type { Digest } from './copies.ts';
 
-/** An aligned window of parts: 2 h, 1 d, 8 d or 32 d. Half-open. */
-export interface PieceWindow {
+/** The times from `startMs` to before `endMs`. That of a piece is an aligned window of parts: 2 h, 1 d, 8 d or 32 d. */
+export interface HalfOpenRange {
   readonly startMs: number;
   readonly endMs: number;
 }
 
-export const liesIn = (inner: PieceWindow, outer: PieceWindow): boolean =>
+export const liesIn = (inner: HalfOpenRange, outer: HalfOpenRange): boolean =>
   inner.startMs >= outer.startMs && inner.endMs <= outer.endMs;
 
-export interface StoredWindow extends PieceWindow {
+export interface StoredWindow extends HalfOpenRange {
   /** Of the parts in it. */
   readonly sizeBytes: number;
 }
 
 /** The samples that belong in a piece. */
-export interface PieceExtent extends PieceWindow {
+export interface PieceExtent extends HalfOpenRange {
   /** Ascending. */
   readonly partitions: Uint32Array;
   /** Earlier samples of the window are left out. */

@@ -1,5 +1,5 @@
-// The files that an operator names, and the environment. A local file is read at once. One on a share is read by a helper process,
-// so that a share that hangs holds up only those who need it.
+// The files that an operator names, and the environment. A local file is read at once. One on a remote mount is read by a helper process,
+// so that a remote mount that hangs holds up only those who need it.
 import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { type ErrorCode, errorMessage, hasCode, kib, mib, reportIfBug, secondMs, TimbalaError } from '../base/index.ts';
 import type { OperatorFiles } from '../ports/index.ts';
@@ -7,7 +7,7 @@ import { changesCount, noteUnwatched } from './file-changes.ts';
 import { findFiles, hasWildcard } from './folder.ts';
 import type { BlockingCall } from './helpers/blocking-calls.ts';
 import { helperFor } from './helpers/helpers.ts';
-import { shareOf, shareOfPattern } from './shares.ts';
+import { remoteMountOf, remoteMountOfPattern } from './network-mounts.ts';
 
 const patienceMs = 10 * secondMs;
 
@@ -15,13 +15,13 @@ const running = new Map<string, Promise<unknown>>();
 /** The calls that have timed out the last time, with that error. */
 const late = new Map<string, unknown>();
 
-/** Equal calls share one thread. A call that has timed out fails at once until the share responds again, so nobody waits for it twice. */
-export function callOnShare<Result>(share: string, ...call: BlockingCall): Promise<Result> {
+/** Equal calls share one thread. A call that has timed out fails at once until the remote mount responds again, so nobody waits for it twice. */
+export function callOnMount<Result>(mount: string, ...call: BlockingCall): Promise<Result> {
   noteUnwatched();
   const key = JSON.stringify(call);
   let result = running.get(key);
   if (!result) {
-    running.set(key, (result = helperFor(share)(patienceMs, ...call)));
+    running.set(key, (result = helperFor(mount)(patienceMs, ...call)));
     const end = (outcome: unknown): void => {
       running.delete(key);
       if (hasCode(outcome, 'ETIMEDOUT')) late.set(key, outcome);
@@ -61,7 +61,7 @@ function attempt<Result>(call: (path: string) => Result, path: string, code: Err
 const bytesOf = (path: string): Uint8Array => readFileSync(path);
 const base64Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
 
-/** Blocks the thread for as long as a share hangs, which only a command may do. Throws `code`. */
+/** Blocks the thread for as long as a remote mount hangs, which only a command may do. Throws `code`. */
 export const readTextSync = (path: string, code: ErrorCode): string => textOf(attempt(bytesOf, path, code), path, code);
 
 /** File systems round the time of a change, so a second change within this time may not show. */
@@ -86,9 +86,9 @@ function stateOf(path: string): string | undefined {
 }
 
 function read(path: string, code: ErrorCode, decode: typeof textOf): string | Promise<string> {
-  const share = shareOf(path);
-  if (share !== undefined)
-    return callOnShare<Uint8Array>(share, 'readFile', path).then(
+  const mount = remoteMountOf(path);
+  if (mount !== undefined)
+    return callOnMount<Uint8Array>(mount, 'readFile', path).then(
       (bytes) => decode(bytes, path, code),
       failing(path, code),
     );
@@ -110,15 +110,15 @@ export const operatorFiles: OperatorFiles = {
   readBase64: (path) => read(path, 'CONFIG_FILE', base64Of),
 
   realPath(path) {
-    const share = shareOf(path);
-    if (share === undefined) return attempt((named) => realpathSync.native(named), path, 'CONFIG_FILE');
-    return callOnShare<string>(share, 'realpath', path).catch(failing(path, 'CONFIG_FILE'));
+    const mount = remoteMountOf(path);
+    if (mount === undefined) return attempt((named) => realpathSync.native(named), path, 'CONFIG_FILE');
+    return callOnMount<string>(mount, 'realpath', path).catch(failing(path, 'CONFIG_FILE'));
   },
 
   findFiles(pattern, folder) {
-    const share = hasWildcard(pattern) ? shareOfPattern(pattern, folder) : undefined;
-    if (share === undefined) return findFiles(pattern, folder);
-    return callOnShare<string[]>(share, 'findFiles', pattern, folder).catch(failing(pattern, 'CONFIG_FILE'));
+    const mount = hasWildcard(pattern) ? remoteMountOfPattern(pattern, folder) : undefined;
+    if (mount === undefined) return findFiles(pattern, folder);
+    return callOnMount<string[]>(mount, 'findFiles', pattern, folder).catch(failing(pattern, 'CONFIG_FILE'));
   },
 
   variable: (name) => process.env[name],

@@ -5,17 +5,17 @@ import { hasCode, reportIfBug } from '../base/index.ts';
 import { isBucketUrl, type SettingChecks } from '../ports/index.ts';
 import { parseCertificates } from './certificates.ts';
 import { directoryOf } from './objects.ts';
-import { callOnShare } from './operator-files.ts';
+import { callOnMount } from './operator-files.ts';
 import { checkKeyPair } from './outgoing/tls.ts';
-import { shareOf } from './shares.ts';
+import { remoteMountOf } from './network-mounts.ts';
 
 /** They stand for keys that come from the environment or from a role. Nothing is signed with them. */
 const anyKeys = { AWS_ACCESS_KEY_ID: 'any', AWS_SECRET_ACCESS_KEY: 'any' };
 
 async function holdsSomething(folder: string): Promise<boolean> {
-  const share = shareOf(folder);
+  const mount = remoteMountOf(folder);
   try {
-    const names = share === undefined ? readdirSync(folder) : await callOnShare<string[]>(share, 'readdir', folder);
+    const names = mount === undefined ? readdirSync(folder) : await callOnMount<string[]>(mount, 'readdir', folder);
     return names.some((name) => name !== 'lost+found');
   } catch (error) {
     reportIfBug(error);

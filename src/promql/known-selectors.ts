@@ -8,7 +8,7 @@ const charactersMax = mib;
 const entryCharacters = 32;
 
 /** A map that forgets everything when it is full. */
-export class Hints<Value> {
+export class BoundedMap<Value> {
   readonly #values = new Map<string, Value>();
   #characters = 0;
 
@@ -33,7 +33,7 @@ export type PairKind = 'scraped' | 'recorded';
 
 export class KnownSelectors {
   /** By matchers: they have found pairs, so the next query reads the wider range at once. */
-  readonly withPairs = new Hints<PairKind>();
+  readonly withPairs = new BoundedMap<PairKind>();
   /** By the text of an aggregation: the census that it has needed, with which the next query begins. */
-  readonly censuses = new Hints<CensusTask>();
+  readonly censuses = new BoundedMap<CensusTask>();
 }

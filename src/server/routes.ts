@@ -3,7 +3,7 @@ import { tokenRoutes } from './access/index.ts';
 import { clusterRoutes } from './cluster/routes.ts';
 import { reloadRoutes } from './config-files/routes.ts';
 import { documentRoutes } from './documents/routes.ts';
-import type { HttpFront } from './http/front.ts';
+import type { WebServer } from './http/web-server.ts';
 import { openApiHandler } from './http/openapi.ts';
 import { pageRoutes } from './http/routes.ts';
 import { profileRoutes } from './profiles/routes.ts';
@@ -14,11 +14,11 @@ import { statusRoutes } from './status/routes.ts';
 import { storageRoutes } from './storage/routes.ts';
 import { writeRoutes } from './write/routes.ts';
 
-export function nodeRoutes(services: NodeServices, front: HttpFront, reload: () => Promise<void>): NodeRoute[] {
+export function nodeRoutes(services: NodeServices, webServer: WebServer, reload: () => Promise<void>): NodeRoute[] {
   const { config, facts, ports, queue, otlp, writeReport, usualOffset, queries, activity } = services;
   const { storage, configuration, globals, scraping, reporter } = services;
   const { clock, disk } = ports;
-  const { logIn } = front;
+  const { logIn } = webServer;
   const importFlags = async () => ({
     'replica-labels': config.replicaLabels.join(),
     time: String(clock.nowMs()),
@@ -29,7 +29,7 @@ export function nodeRoutes(services: NodeServices, front: HttpFront, reload: () 
     ...queryRoutes({ config, queries, activity }),
     ...documentRoutes(services.documents, services.tenantSwitch),
     ...tokenRoutes(services.tokens),
-    front.localAdmins.route,
+    webServer.localAdmins.route,
     ...reloadRoutes(reload),
     ...statusRoutes({
       config,

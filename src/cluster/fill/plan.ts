@@ -1,5 +1,5 @@
 // Decides from the offers of the other members which windows a node fills, and which sender it asks for which partitions.
-import type { PieceWindow, StoredWindow } from '../../model/index.ts';
+import type { HalfOpenRange, StoredWindow } from '../../model/index.ts';
 import type { NodeName } from '../contracts.ts';
 import type { Offer } from './questions.ts';
 
@@ -15,10 +15,10 @@ export interface PlannedWindow extends StoredWindow {
 /** Senders seldom offer exactly as many partitions. If the largest offer always won, one sender would do all the work. */
 const largeShareMin = 0.9;
 
-export const overlap = (a: PieceWindow, b: PieceWindow): boolean => a.startMs < b.endMs && b.startMs < a.endMs;
+export const overlap = (a: HalfOpenRange, b: HalfOpenRange): boolean => a.startMs < b.endMs && b.startMs < a.endMs;
 
 /** The senders as if they had offered only some of their windows. */
-export const withWindows = (senders: readonly Sender[], isKept: (window: PieceWindow) => boolean): Sender[] =>
+export const withWindows = (senders: readonly Sender[], isKept: (window: HalfOpenRange) => boolean): Sender[] =>
   senders.map((sender) => ({ ...sender, windows: sender.windows.filter(isKept) }));
 
 /**

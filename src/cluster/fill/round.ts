@@ -5,7 +5,7 @@
 //
 // If owners change, no further window begins. Those under way are finished, unless most of their partitions have gone to other nodes.
 import { errorMessage, reportIfBug, TimbalaError } from '../../base/index.ts';
-import type { CheckedPiece, PieceExtent, PieceWindow, StoredWindow } from '../../model/index.ts';
+import type { CheckedPiece, PieceExtent, HalfOpenRange, StoredWindow } from '../../model/index.ts';
 import type { IncomingPiece, NodeName } from '../contracts.ts';
 import type { Topology } from '../topology.ts';
 import { chooseSender, overlap, type PlannedWindow, planWindows, type Sender } from './plan.ts';
@@ -20,7 +20,7 @@ const windowsUnderWayMax = 3;
 export interface RoundHost {
   readonly signal: AbortSignal;
   nextPieceId(): number;
-  onStored(window: PieceWindow): void;
+  onStored(window: HalfOpenRange): void;
 }
 
 export class Round {
@@ -172,7 +172,7 @@ export class Round {
     this.#loads.set(sender, (this.#loads.get(sender) ?? 0) + load);
   }
 
-  async #commit(window: PieceWindow, pieces: readonly CheckedPiece[]): Promise<void> {
+  async #commit(window: HalfOpenRange, pieces: readonly CheckedPiece[]): Promise<void> {
     const { state, counters } = this.#context;
     await state.store.pieces.commit(pieces);
     let samplesCount = 0;
@@ -192,7 +192,7 @@ export class Round {
     this.#host.onStored(window);
   }
 
-  #failed({ startMs, endMs }: PieceWindow, node: NodeName, error: unknown): void {
+  #failed({ startMs, endMs }: HalfOpenRange, node: NodeName, error: unknown): void {
     const { state, counters } = this.#context;
     if (this.#isOver) return;
     this.failure = errorMessage(error);

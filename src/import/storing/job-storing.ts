@@ -13,7 +13,7 @@ import {
 } from '../../backup/index.ts';
 import { errorMessage, hasCode, present, reportIfBug, TimbalaError, timeText } from '../../base/index.ts';
 import { askApi } from '../../client/index.ts';
-import type { Digest, PieceWindow } from '../../model/index.ts';
+import type { Digest, HalfOpenRange } from '../../model/index.ts';
 import type { Disk } from '../../ports/index.ts';
 import { filesOfPart } from '../../storage/index.ts';
 import { unwrapSnappy } from '../../wire/index.ts';
@@ -68,7 +68,7 @@ export const isHindrance = (error: unknown): boolean => hasCode(error, ...hindra
 type SentRequest = Parameters<PassNeeds['send']>[0];
 
 interface StoredPieces {
-  readonly window: PieceWindow;
+  readonly window: HalfOpenRange;
   readonly floats: Digest;
   /** What all series of the window should add up to. Undefined if that is unknown. */
   total: Digest | undefined;
@@ -77,12 +77,12 @@ interface StoredPieces {
 export class JobStoring {
   readonly blocks: readonly JobBlock[];
   readonly #context: JobContext;
-  readonly #days: readonly PieceWindow[];
+  readonly #days: readonly HalfOpenRange[];
   #pieces: StoredPieces[] = [];
   #unchecked: SentRequest[] = [];
   #seenDeletes: readonly string[] = [];
 
-  constructor(span: PieceWindow, blocks: readonly JobBlock[], context: JobContext) {
+  constructor(span: HalfOpenRange, blocks: readonly JobBlock[], context: JobContext) {
     this.blocks = blocks;
     this.#context = context;
     this.#days = daysOf(span, blocks).filter(({ endMs }) => endMs > context.terms.horizonMs);
@@ -267,7 +267,7 @@ export class JobStoring {
     }
   }
 
-  async #storePiece(store: RunningStore, window: PieceWindow, piece: ReadablePiece): Promise<number> {
+  async #storePiece(store: RunningStore, window: HalfOpenRange, piece: ReadablePiece): Promise<number> {
     const everything = { selectors: [], startMs: -Infinity, endMs: Infinity, withOwnMetrics: true };
     for (;;) {
       try {

@@ -3,14 +3,14 @@
 // A job lies in a *span*: the widest window of a node's catalog, so that its parts need no merge. Blocks are ordered by series, so a
 // shorter time is not less to read. If memory is short, a span is divided by origin, and then by block, but never within a block's time.
 import { dayMs, gib, mib, sumOf } from '../../base/index.ts';
-import type { PieceWindow } from '../../model/index.ts';
+import type { HalfOpenRange } from '../../model/index.ts';
 import { windowWidthsMs } from '../../storage/index.ts';
 import { areaOf } from '../area.ts';
 import { type PlannedBlock, rangeOfBlock } from '../plan.ts';
 import { commonRange, type SourceRange } from '../time-ranges.ts';
 import type { JobBlock } from './protocol.ts';
 
-export interface ImportSpan extends PieceWindow {
+export interface ImportSpan extends HalfOpenRange {
   readonly blocks: readonly JobBlock[];
 }
 
@@ -96,9 +96,9 @@ function byOwnDays(blocks: readonly JobBlock[]): JobBlock[][] {
 }
 
 /** The days of the span in which the blocks have samples, by their descriptions. */
-export function daysOf(span: PieceWindow, blocks: readonly JobBlock[]): PieceWindow[] {
+export function daysOf(span: HalfOpenRange, blocks: readonly JobBlock[]): HalfOpenRange[] {
   const ranges = blocks.map(({ planned, range }) => commonRange(rangeOfBlock(planned.meta), range));
-  const days: PieceWindow[] = [];
+  const days: HalfOpenRange[] = [];
   for (let { startMs } = span; startMs < span.endMs; startMs += dayMs) {
     const endMs = startMs + dayMs;
     if (ranges.some((range) => range.startMs < endMs && range.endMs >= startMs)) days.push({ startMs, endMs });

@@ -1,7 +1,7 @@
 // Writes the series of a window into parts of a bounded size. Each has a range of labels of its own, so a node has no reason to merge them.
 // One part is stored while the next is written, and they are stored in their order.
 import { mib } from '../../base/index.ts';
-import type { PieceWindow } from '../../model/index.ts';
+import type { HalfOpenRange } from '../../model/index.ts';
 import type { Disk, Random } from '../../ports/index.ts';
 import { compressionLevelOf, levelOfWindow, type PartSeries, PartWriter } from '../../storage/index.ts';
 import type { PagesKernel } from '../../wasm/index.ts';
@@ -17,7 +17,7 @@ export interface CutterPorts extends Pick<PassNeeds, 'store'> {
 }
 
 export class PartCutter implements AsyncDisposable {
-  readonly #window: PieceWindow;
+  readonly #window: HalfOpenRange;
   readonly #bytesMax: number;
   readonly #indexBytesMax: number;
   readonly #ports: CutterPorts;
@@ -26,7 +26,7 @@ export class PartCutter implements AsyncDisposable {
   #storing = Promise.resolve();
 
   /** `cuttersCount`: how many share `bytesMax` and the memory for indexes. */
-  constructor({ startMs, endMs }: PieceWindow, bytesMax: number, cuttersCount: number, ports: CutterPorts) {
+  constructor({ startMs, endMs }: HalfOpenRange, bytesMax: number, cuttersCount: number, ports: CutterPorts) {
     this.#window = { startMs, endMs };
     this.#bytesMax = bytesMax / cuttersCount;
     this.#indexBytesMax = indexMemoryBytesMax / cuttersCount;

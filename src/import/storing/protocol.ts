@@ -1,7 +1,7 @@
 // What the command and a *pass* say to each other. A pass reads the blocks of one job once, in a thread or in the command itself. It has no
 // credentials and no connection, so the command reads the source for it, and stores and sends what it has made.
 import type { Limits } from '../../limits/index.ts';
-import type { AreaTotals, PieceWindow } from '../../model/index.ts';
+import type { AreaTotals, HalfOpenRange } from '../../model/index.ts';
 import type { WriteVersion } from '../../wire/index.ts';
 import type { ImportedBlock } from '../block-reading.ts';
 import type { OtherValues } from '../other-values.ts';
@@ -27,7 +27,7 @@ export interface HeldTotals extends AreaTotals {
 }
 
 /** How the samples of some time reach the node. */
-export type Stretch = PieceWindow &
+export type Stretch = HalfOpenRange &
   (
     | {
         readonly route: 'pieces';
@@ -74,7 +74,7 @@ export interface PassOutcome {
 }
 
 export interface WrittenPart {
-  readonly window: PieceWindow;
+  readonly window: HalfOpenRange;
   /** On the scratch disk. The command removes it. */
   readonly directory: string;
   readonly samplesCount: number;

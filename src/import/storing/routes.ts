@@ -3,7 +3,7 @@
 import type { RunningStore } from '../../backup/index.ts';
 import { dayText, hourMs, timeText } from '../../base/index.ts';
 import type { AskedNode } from '../../client/index.ts';
-import { type Digest, type Matcher, ofTenants, type PieceWindow } from '../../model/index.ts';
+import { type Digest, type Matcher, ofTenants, type HalfOpenRange } from '../../model/index.ts';
 import { catalogWindows, levelOfWindow, windowWidthsMs } from '../../storage/index.ts';
 import { areEmptyAreas } from '../area.ts';
 import type { HeldTotals, PieceTerms, Stretch } from './protocol.ts';
@@ -27,7 +27,7 @@ export interface OwnersTotal {
 export async function heldIn(
   store: RunningStore,
   { areas, terms }: JobPlace,
-  window: PieceWindow,
+  window: HalfOpenRange,
 ): Promise<HeldTotals | undefined> {
   return store.areaTotals(
     { startMs: window.startMs, endMs: window.endMs },
@@ -37,7 +37,7 @@ export async function heldIn(
 
 export async function writtenStretches(
   { node, areas }: JobPlace,
-  days: readonly PieceWindow[],
+  days: readonly HalfOpenRange[],
   reason: string,
 ): Promise<Stretch[]> {
   const all = { startMs: days[0]?.startMs ?? 0, endMs: days.at(-1)?.endMs ?? 0 };
@@ -56,12 +56,12 @@ export async function writtenStretches(
 export async function chooseStretches(
   store: RunningStore,
   place: JobPlace,
-  days: readonly PieceWindow[],
+  days: readonly HalfOpenRange[],
   before: Map<number, OwnersTotal>,
 ): Promise<Stretch[]> {
   const { nowMs, horizonMs } = place.terms;
   const fromMs = horizonMs + retentionMarginMs;
-  const windowOf = (day: PieceWindow): PieceWindow => {
+  const windowOf = (day: HalfOpenRange): HalfOpenRange => {
     const [{ startMs, endMs } = day] = catalogWindows(day.startMs, day.startMs, nowMs);
     return { startMs, endMs };
   };
@@ -70,7 +70,7 @@ export async function chooseStretches(
   );
   const stretches: Stretch[] = [];
   /** Takes the window whole if its area is empty, and otherwise tries the narrower ones in it. */
-  const choose = async (window: PieceWindow, own: readonly PieceWindow[]): Promise<void> => {
+  const choose = async (window: HalfOpenRange, own: readonly HalfOpenRange[]): Promise<void> => {
     const total = window.startMs >= fromMs ? await store.totalOnOwners(window) : undefined;
     const takeWhole = (known: OwnersTotal): void => {
       before.set(window.startMs, known);
@@ -97,7 +97,7 @@ export async function chooseStretches(
     );
   };
   for (const own of Map.groupBy(settled, (day) => windowOf(day).startMs).values())
-    await choose(windowOf(own[0] as PieceWindow), own);
+    await choose(windowOf(own[0] as HalfOpenRange), own);
   const reason = `their days have not ended two hours ago by the node's clock, which shows ${timeText(nowMs)}`;
   return [...stretches, ...(await writtenStretches(place, recent, reason))];
 }

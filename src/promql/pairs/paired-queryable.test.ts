@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels, ListFacts, Matcher, withFacts } from '../../model/index.ts';
 import { PromqlEngine } from '../engine.ts';
-import { Hints, type PairKind } from '../known-selectors.ts';
+import { BoundedMap, type PairKind } from '../known-selectors.ts';
 import { MemoryQueryable } from '../memory-queryable.ts';
 import { LimitedQueryControl } from '../query-control.ts';
 import type { Queryable } from '../queryable.ts';
@@ -34,7 +34,7 @@ function storage(): MemoryQueryable {
   return queryable;
 }
 
-const paired = (inner: Queryable = storage(), known = new Hints<PairKind>()): PairedQueryable =>
+const paired = (inner: Queryable = storage(), known = new BoundedMap<PairKind>()): PairedQueryable =>
   new PairedQueryable(inner, new ReplicaLabels(), known);
 
 async function valuesOf(text: string, queryable: Queryable, timeMs = 120 * intervalMs): Promise<string[]> {
@@ -85,7 +85,7 @@ test('a selector that has found pairs needs only one request in the next query',
       return inner.select(...asked);
     },
   });
-  const known = new Hints<PairKind>();
+  const known = new BoundedMap<PairKind>();
   for (const expected of [2, 3, 4]) {
     await valuesOf('hits_total', paired(counted, known));
     assert.equal(selectsCount, expected);
@@ -116,7 +116,7 @@ test('a list that storage keeps is united once for each set of replica labels', 
   inner.series = async () => withFacts(kept, facts);
   const uniting = context.mock.method(ReplicaLabels.prototype, 'shownOf');
   const list = (names: string[]) =>
-    new PairedQueryable(inner, new ReplicaLabels(names), new Hints()).series(request, control);
+    new PairedQueryable(inner, new ReplicaLabels(names), new BoundedMap()).series(request, control);
   // A caller owns its list.
   assert.equal((await list([])).splice(0).length, 3);
   assert.equal((await list([])).length, 3);

@@ -5,7 +5,7 @@ import { type Sent, united } from '../../../test/view/model.ts';
 import { evaluationsCount, randomRecording } from '../../../test/view/restarts.ts';
 import { minuteMs, secondMs } from '../../base/index.ts';
 import { Labels, nameMatcher, SampleBuffer } from '../../model/index.ts';
-import { Hints } from '../known-selectors.ts';
+import { BoundedMap } from '../known-selectors.ts';
 import { MemoryQueryable, setStale } from '../memory-queryable.ts';
 import { LimitedQueryControl } from '../query-control.ts';
 import type { Queryable, TimeRange } from '../queryable.ts';
@@ -33,7 +33,7 @@ function storageOf(labels: Named, all: readonly Sent[]): MemoryQueryable {
 
 /** Each sample as its time and value. A stale marker has the value 0. */
 async function shown(storage: Queryable, { __name__: name }: Named, range: TimeRange): Promise<number[][]> {
-  const paired = new PairedQueryable(storage, new ReplicaLabels(), new Hints());
+  const paired = new PairedQueryable(storage, new ReplicaLabels(), new BoundedMap());
   const [selection] = await paired.select([{ matchers: [nameMatcher(name)], ...range }], control);
   const samples = new SampleBuffer();
   selection?.series[0]?.read(samples);

@@ -28,11 +28,11 @@ import { Origins } from '../common/origins.ts';
 import type { NodeRoute } from '../common/route.ts';
 import { openTraces, type Traces } from '../tracing/index.ts';
 
-export interface HttpFrontPorts extends GatePorts, OpeningPorts {
+export interface WebServerPorts extends GatePorts, OpeningPorts {
   readonly http: Http;
 }
 
-export interface HttpFrontFacts {
+export interface WebServerFacts {
   readonly version: string;
   readonly hostName: string;
   /** It is absolute. */
@@ -42,10 +42,10 @@ export interface HttpFrontFacts {
   readonly tokens: TokenService;
 }
 
-export class HttpFront {
+export class WebServer {
   readonly localAdmins: LocalAdmins;
   readonly #config: NodeConfig;
-  readonly #ports: HttpFrontPorts;
+  readonly #ports: WebServerPorts;
   readonly #origins: Origins;
   readonly #traces: Traces;
   readonly #access: WebAccess;
@@ -57,8 +57,8 @@ export class HttpFront {
 
   constructor(
     config: NodeConfig,
-    ports: HttpFrontPorts,
-    { version, hostName, dataDirectory, nameInCluster, tokens }: HttpFrontFacts,
+    ports: WebServerPorts,
+    { version, hostName, dataDirectory, nameInCluster, tokens }: WebServerFacts,
     opening: AccessOpening,
   ) {
     const { httpCorsOrigin, httpHostNames, httpBind, httpAdvertise, cluster, externalUrl, traceUrl } = config;

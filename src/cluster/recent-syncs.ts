@@ -3,7 +3,7 @@
 import type { Clock } from '../ports/index.ts';
 import type { NodeName } from './contracts.ts';
 
-export class Agreements {
+export class RecentSyncs {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #validMs: number;
   readonly #last = new Map<NodeName, { readonly digest: string; readonly atMs: number }>();

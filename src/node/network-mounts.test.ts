@@ -1,4 +1,4 @@
-// /sys plays the share: it is mounted on every Linux, and its type is not among the local ones.
+// /sys plays the remote mount: it is mounted on every Linux, and its type is not among the local ones.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
@@ -8,10 +8,10 @@ import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withFiles } from '../ports/index.ts';
 import { operatorFiles } from './operator-files.ts';
-import { shareOf, shareOfPattern } from './shares.ts';
+import { remoteMountOf, remoteMountOfPattern } from './network-mounts.ts';
 
-const skip = shareOf('/sys/kernel') !== '/sys' && 'SKIPPED, NOT PROVED: /sys is not mounted';
-const folder = mkdtempSync(join(tmpdir(), 'timbala-shares-'));
+const skip = remoteMountOf('/sys/kernel') !== '/sys' && 'SKIPPED, NOT PROVED: /sys is not mounted';
+const folder = mkdtempSync(join(tmpdir(), 'timbala-mounts-'));
 after(() => rmSync(folder, { recursive: true }));
 const at = (path: string): string => `${folder}/${path}`;
 
@@ -23,23 +23,23 @@ if (!skip) {
   execFileSync('mkfifo', [at('pipe')]);
 }
 
-test('a path is on a share if it leads through one, also by links', { skip }, () => {
+test('a path is on a remote mount if it leads through one, also by links', { skip }, () => {
   for (const path of ['rules/a.yml', 'near/a.yml', 'none/a.yml', 'rules/a.yml/b', 'circle'])
-    assert.equal(shareOf(at(path)), undefined, path);
+    assert.equal(remoteMountOf(at(path)), undefined, path);
   for (const path of [at('far'), at('near/deep/far.json'), at('far/../x'), relative('.', at('far/x'))])
-    assert.equal(shareOf(path), '/sys', path);
-  assert.equal(shareOf(at('pipe')), 'pipes');
-  assert.equal(shareOf('/proc/self/stat'), undefined, 'a helper would read its own');
+    assert.equal(remoteMountOf(path), '/sys', path);
+  assert.equal(remoteMountOf(at('pipe')), 'pipes');
+  assert.equal(remoteMountOf('/proc/self/stat'), undefined, 'a helper would read its own');
 });
 
-test('a pattern is on a share if one of its matches could be', { skip }, () => {
+test('a pattern is on a remote mount if one of its matches could be', { skip }, () => {
   for (const pattern of ['rules/*.yml', 'n*/*.yml', 'rules/deep/../*.yml', at('rules/*.yml'), 'none/*'])
-    assert.equal(shareOfPattern(pattern, folder), undefined, pattern);
+    assert.equal(remoteMountOfPattern(pattern, folder), undefined, pattern);
   for (const pattern of ['far/*.yml', '*/*.yml', 'rules/*/*.json', 'rules/**/*.json', '/sys/*/x'])
-    assert.equal(shareOfPattern(pattern, folder), '/sys', pattern);
+    assert.equal(remoteMountOfPattern(pattern, folder), '/sys', pattern);
 });
 
-test('a parser gets local files at once, and those of a share when they have been read', { skip }, async () => {
+test('a parser gets local files at once, and those of a remote mount when they have been read', { skip }, async () => {
   assert.equal(typeof operatorFiles.readText(at('rules/a.yml')), 'string');
   const texts = await withFiles(operatorFiles, ({ readText, findFiles }) =>
     findFiles(readText(at('rules/a.yml')), folder).map((path) => readText(path)),

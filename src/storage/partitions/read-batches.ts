@@ -1,24 +1,24 @@
-// Divides large reads of replicas, which may cover all samples of a node. Reading in pieces of time and chunks of partitions limits the
+// Divides large reads of replicas, which may cover all samples of a node. Reading in periods of time and chunks of partitions limits the
 // memory, and lets other work of the thread run in between.
 import { partitionsCount } from '../../base/index.ts';
 import type { TimeInterval } from '../part/index.ts';
 import type { ReadSession } from '../reader/session.ts';
 import { windowWidthsMs } from '../windows.ts';
 
-const pieceMs = windowWidthsMs[3] as number;
+const periodMs = windowWidthsMs[3] as number;
 /**
  * Series in a chunk: as many as one frame of the head holds (sources.ts). Each chunk costs a few calls to the ingester, one after another.
  */
 const chunkSeries = 1024;
 const chunkPartitionsMax = 4096;
 
-/** The pieces of a range (both ends inclusive) in which there may be samples, ascending. */
-export async function piecesOf(session: ReadSession, range: TimeInterval): Promise<TimeInterval[]> {
-  const starts = await session.windowStarts(pieceMs);
+/** The periods of a range (both ends inclusive) in which there may be samples, ascending. */
+export async function periodsOf(session: ReadSession, range: TimeInterval): Promise<TimeInterval[]> {
+  const starts = await session.windowStarts(periodMs);
   return starts
     .map((startMs) => ({
       startMs: Math.max(startMs, range.startMs),
-      endMs: Math.min(startMs + pieceMs - 1, range.endMs),
+      endMs: Math.min(startMs + periodMs - 1, range.endMs),
     }))
     .filter(({ startMs, endMs }) => startMs <= endMs);
 }

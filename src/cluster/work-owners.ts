@@ -1,11 +1,11 @@
-// This member's share of the work that the cluster does once: evaluating groups of rules, and scraping targets.
+// Tells which member owns the work that the cluster does once: evaluating groups of rules, and scraping targets.
 import type { Liveness } from './contracts.ts';
 import type { SpreadContext } from './metric-metadata.ts';
 
 /** Targets are spread over so many of the first partitions. */
 const ordersCount = 4096;
 
-export class WorkShares {
+export class WorkOwners {
   readonly #context: SpreadContext & { readonly isAlive: Liveness };
 
   constructor(context: SpreadContext & { readonly isAlive: Liveness }) {

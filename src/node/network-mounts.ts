@@ -1,5 +1,5 @@
 // Tells whether a call on a path could hang, without making such a call. It follows the path name by name, and looks at the table of mounts
-// before each step, so it touches only file systems of this machine. Outside Linux, every path counts as a share.
+// before each step, so it touches only file systems of this machine. Outside Linux, every path counts as a remote mount.
 //
 // It also has each name watched that it passes (file-changes.ts).
 import { lstatSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
@@ -16,7 +16,7 @@ const linksMax = 40;
 /** As it was last read. The types are by mount point; of several mounts at one point, the last one counts. */
 let mounts = { text: '', types: new Map<string, string>() };
 
-/** The real paths of local folders, only for the calls of one moment: a share may be mounted at any time. */
+/** The real paths of local folders, only for the calls of one moment: a remote mount may be mounted at any time. */
 let localFolders: Map<string, string> | undefined;
 
 function readMounts(): void {
@@ -39,8 +39,8 @@ function unlessFailing<Result>(call: () => Result): Result | undefined {
   }
 }
 
-/** A name for what the path depends on, such as the mount point of its share. Undefined: it is local. */
-export function shareOf(path: string): string | undefined {
+/** A name for what the path depends on, such as the mount point of its remote mount. Undefined: it is local. */
+export function remoteMountOf(path: string): string | undefined {
   if (!localFolders) {
     readMounts();
     localFolders = new Map();
@@ -59,7 +59,7 @@ export function shareOf(path: string): string | undefined {
     const name = names.shift() as string;
     const next = join(folder, name);
     if (next !== '/' && !localTypes.test(types.get(next) ?? 'rootfs')) {
-      // An automounter has several shares below its own mount.
+      // An automounter has several remote mounts below its own mount.
       const whole = join(next, ...names, '/');
       return [...types.keys()].findLast((point) => whole.startsWith(`${point}/`)) ?? next;
     }
@@ -81,10 +81,10 @@ export function shareOf(path: string): string | undefined {
 }
 
 /** The same for all that a pattern of `findFiles` leads through. */
-export function shareOfPattern(pattern: string, folder: string): string | undefined {
+export function remoteMountOfPattern(pattern: string, folder: string): string | undefined {
   const below = (path: string, [name, ...rest]: readonly string[]): string | undefined => {
-    const share = shareOf(path);
-    if (share !== undefined || name === undefined) return share;
+    const mount = remoteMountOf(path);
+    if (mount !== undefined || name === undefined) return mount;
     if (!isPattern(name)) return below(join(path, name), rest);
     watchName(path, name);
     for (const entry of unlessFailing(() => readdirSync(path, { withFileTypes: true })) ?? []) {
