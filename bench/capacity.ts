@@ -14,7 +14,7 @@ import { progress, type Row } from './report.ts';
 import { type BenchOptions, loadEndMs, Measurements, scaled, scrapeIntervalMs, turns, type Version } from './run.ts';
 
 /** Threads with less of a phase's CPU time are not listed. */
-const listedShareMin = 0.02;
+const listedFractionMin = 0.02;
 const seriesPerCount = 100_000;
 const targetsOfWideQuery = 250;
 const microsecondsPerSecond = 1e6;
@@ -110,7 +110,7 @@ class CapacityRun {
     this.#add(`${phase}: CPU time`, 's', total);
     for (const [name, threads] of Map.groupBy(usage.values(), (each) => each.name)) {
       const seconds = totalOf(threads);
-      if (seconds >= listedShareMin * total) this.#add(`${phase}: CPU time of ${name}`, 's', seconds);
+      if (seconds >= listedFractionMin * total) this.#add(`${phase}: CPU time of ${name}`, 's', seconds);
     }
     return usage;
   }

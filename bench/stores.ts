@@ -15,7 +15,7 @@ import { metricOf } from './node-calls.ts';
 const copiesCount = 3;
 const quietTimeoutMs = 60 * secondMs;
 /** Gossip and the record's exchange go on when nothing else does: some 3 % of a core. */
-const quietCoreShare = 0.08;
+const quietCoreFraction = 0.08;
 /** What a look at the nodes' marks costs must not count. */
 const comparedPollMs = secondMs;
 
@@ -74,7 +74,7 @@ export class Store {
     const { processes } = this.#started;
     const deadlineMs = performance.now() + quietTimeoutMs;
     while (performance.now() < deadlineMs && !(await this.#isSettled())) await sleep(comparedPollMs);
-    await Promise.all(processes.map((process) => process.quiet(quietTimeoutMs, quietCoreShare)));
+    await Promise.all(processes.map((process) => process.quiet(quietTimeoutMs, quietCoreFraction)));
   }
 
   async kill(): Promise<void> {

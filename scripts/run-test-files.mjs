@@ -14,7 +14,7 @@ const runningMin = Math.min(availableParallelism(), 6);
 /** Some files take gigabytes. */
 const runningMax = 7;
 const lookMs = 500;
-const spareShareMin = 0.12;
+const spareFractionMin = 0.12;
 
 const waiting = process.argv.slice(2);
 const execArgv = ['./untracked-promises.mjs', './test-setup.mjs'].map(
@@ -42,7 +42,7 @@ let lastIdleMs = idleMs();
 setInterval(() => {
   const spareMs = idleMs() - lastIdleMs;
   lastIdleMs += spareMs;
-  if (waiting.length > 0 && runningCount < runningMax && spareMs > spareShareMin * lookMs) void runNext();
+  if (waiting.length > 0 && runningCount < runningMax && spareMs > spareFractionMin * lookMs) void runNext();
 }, lookMs).unref();
 
 collectCpuTimes();

@@ -26,8 +26,8 @@ suite('membership in virtual time', () => {
     for (const seed of testSeeds(3)) {
       const cluster = new GossipCluster(seed);
       Object.assign(cluster.network.conditions, {
-        lossShare: 0.1,
-        duplicateShare: 0.05,
+        lossFraction: 0.1,
+        duplicateFraction: 0.05,
         delayMsMin: 1,
         delayMsMax: 60,
       });

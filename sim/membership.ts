@@ -117,9 +117,9 @@ export interface Measured {
 }
 
 /** Starts a cluster of `size` nodes that know only the first one, waits until it is idle, and crashes some of its nodes. */
-export async function measureCluster(size: number, seed: number, lossShare: number): Promise<Measured> {
+export async function measureCluster(size: number, seed: number, lossFraction: number): Promise<Measured> {
   const cluster = new GossipCluster(seed);
-  cluster.network.conditions.lossShare = lossShare;
+  cluster.network.conditions.lossFraction = lossFraction;
   const { world } = cluster;
   // Ten nodes a second for large clusters, because these are never started all at once.
   for (let index = 0; index < size; index++) {
@@ -193,13 +193,13 @@ export async function printMeasurements(sizes: readonly number[]): Promise<void>
   line(...Array.from({ length: headings.length + 5 }, () => '---'));
   const seconds = (ms: number): string => (ms / 1_000).toFixed(1);
   for (const size of sizes.length > 0 ? sizes : [10, 50, 200, 1_000]) {
-    for (const lossShare of [0, 0.05]) {
-      const m = await measureCluster(size, 1, lossShare);
+    for (const lossFraction of [0, 0.05]) {
+      const m = await measureCluster(size, 1, lossFraction);
       const death = [m.firstKnowsMs, m.lastKnowsMs].map((times) => `${times.map(seconds).join(', ')} s`);
       const load = [m.idle, m.busy].flatMap(({ packets, bytes }) => [packets.toFixed(1), bytes.toFixed(0)]);
       line(
         size,
-        `${lossShare * 100} %`,
+        `${lossFraction * 100} %`,
         `${seconds(m.convergedMs)} s`,
         ...death,
         m.falseDeathsCount,

@@ -14,8 +14,8 @@ import type { SimWorld } from './world.ts';
 
 export interface NetworkConditions {
   /** Shares of datagrams, from 0 to 1. A stream loses nothing, but is delayed by a retransmission instead. */
-  lossShare: number;
-  duplicateShare: number;
+  lossFraction: number;
+  duplicateFraction: number;
   /** Limits of the delay in one direction. All delays between them are equally likely. */
   delayMsMin: number;
   delayMsMax: number;
@@ -30,7 +30,7 @@ const keyOf = ({ host, port }: NetworkAddress): string => `${host}:${port}`;
 type OnStream = (stream: NetworkStream, from: NetworkAddress) => StreamHandlers;
 
 export class SimNetwork {
-  readonly conditions: NetworkConditions = { lossShare: 0, duplicateShare: 0, delayMsMin: 0.2, delayMsMax: 1 };
+  readonly conditions: NetworkConditions = { lossFraction: 0, duplicateFraction: 0, delayMsMin: 0.2, delayMsMax: 1 };
   datagramsSent = 0;
   datagramBytesSent = 0;
   datagramsLost = 0;
@@ -134,7 +134,7 @@ export class SimNetwork {
   #send(from: NetworkAddress, to: NetworkAddress, bytes: Uint8Array): void {
     this.datagramsSent++;
     this.datagramBytesSent += bytes.length;
-    const copies = this.isHit(this.conditions.lossShare) ? 0 : this.isHit(this.conditions.duplicateShare) ? 2 : 1;
+    const copies = this.isHit(this.conditions.lossFraction) ? 0 : this.isHit(this.conditions.duplicateFraction) ? 2 : 1;
     if (copies === 0 || !this.carries(from.host, to.host)) this.datagramsLost++;
     for (let i = 0; i < copies; i++) {
       this.#world.schedule(this.delayMs(), () => {
@@ -284,7 +284,7 @@ class StreamEnd implements NetworkStream {
 
   #carry(arrive: (peer: StreamEnd) => void): void {
     let delayMs = this.#network.delayMs();
-    while (this.#network.isHit(this.#network.conditions.lossShare)) delayMs += retransmissionMs;
+    while (this.#network.isHit(this.#network.conditions.lossFraction)) delayMs += retransmissionMs;
     const dueMs = Math.max(this.#travelling.at(-1)?.dueMs ?? 0, this.#world.nowMs + delayMs);
     this.#travelling.push({ dueMs, arrive });
     if (this.#travelling.length === 1) this.#world.schedule(dueMs - this.#world.nowMs, () => this.#advance());

@@ -26,7 +26,7 @@ interface Direction {
 }
 
 export class ClusterNetwork {
-  readonly conditions = { lossShare: 0, duplicateShare: 0, delayMsMin: 0.2, delayMsMax: 3 };
+  readonly conditions = { lossFraction: 0, duplicateFraction: 0, delayMsMin: 0.2, delayMsMax: 3 };
   /** Number of delivered messages. */
   framesCount = 0;
   /** A planted bug: definitions stay valid on the next connection. */
@@ -126,17 +126,17 @@ export class ClusterNetwork {
       const timer = this.#world.schedule(deadlineMs, () => fail('PEER_TIMEOUT'));
       signal?.addEventListener('abort', () => fail('PEER_CANCELLED'), { once: true });
       const work: PeerWork = { dueMs, signal: signal ?? new AbortController().signal };
-      if (this.#isHit(this.conditions.lossShare)) {
+      if (this.#isHit(this.conditions.lossFraction)) {
         this.#break(sender.name, to);
         this.#world.schedule(this.#delayMs(), () => fail('PEER_UNREACHABLE'));
         return;
       }
-      const copies = !frame.samples && this.#isHit(this.conditions.duplicateShare) ? 2 : 1;
+      const copies = !frame.samples && this.#isHit(this.conditions.duplicateFraction) ? 2 : 1;
       for (let copy = 0; copy < copies; copy++) {
         this.#deliver(sender, to, frame, (received, receiver) => {
           void this.#handle(sender, receiver, received, work, (reply) => {
             if (reply instanceof Error) end(() => reject(reply));
-            else if (this.#isHit(this.conditions.lossShare)) {
+            else if (this.#isHit(this.conditions.lossFraction)) {
               this.#break(sender.name, to);
               fail('PEER_UNREACHABLE');
             } else this.#deliver(receiver, sender.name, reply, (answer) => end(() => resolve(answer)));

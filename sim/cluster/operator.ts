@@ -68,7 +68,7 @@ export class Operator {
 
   /** A clone whose questions are lost can't tell its original from one that has stopped. */
   #startClone({ state }: ClusterNode): void {
-    if (this.#cluster.network.conditions.lossShare > 0) return;
+    if (this.#cluster.network.conditions.lossFraction > 0) return;
     this.#site.count('clone started');
     this.#outsiders.startClone(state.name);
   }

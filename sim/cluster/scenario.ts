@@ -90,7 +90,7 @@ class Scenario implements Site {
     const shared = this.#first.slice(random.below(this.#first.length));
     const rest = [...this.#first];
     const names = this.#first.flatMap(() => rest.splice(random.below(rest.length), 1));
-    if (random.below(3) === 0) network.conditions.lossShare = random.float() * 0.2;
+    if (random.below(3) === 0) network.conditions.lossFraction = random.float() * 0.2;
     const delayMsMax = random.below(2) === 0 ? 0 : 8 * secondMs;
     for (const [index, name] of names.entries()) {
       const before = names.slice(0, index);
@@ -123,8 +123,8 @@ class Scenario implements Site {
     const isFounded = await world.runSettledUntil(() => this.#cluster.actives.length > 0, minuteMs);
     if (!isFounded) checker.fail('not-healed', world.nowMs, 'no cluster was founded');
     for (const { disk } of this.#cluster.machines.values()) disk.syncMsMax = 10;
-    network.conditions.lossShare = random.below(3) === 0 ? 0 : random.float() * 0.1;
-    network.conditions.duplicateShare = random.float() * 0.05;
+    network.conditions.lossFraction = random.below(3) === 0 ? 0 : random.float() * 0.1;
+    network.conditions.duplicateFraction = random.float() * 0.05;
     network.conditions.delayMsMax = 1 + random.float() * 60;
     this.#cluster.detector.mistakenFraction = mistakenFraction;
     this.#repeat(60 + random.below(200), () => this.#write());
@@ -168,11 +168,14 @@ class Scenario implements Site {
   #playCalmStretches(): void {
     const cluster = this.#cluster;
     const { world, random, network } = cluster;
-    const { lossShare, delayMsMax } = network.conditions;
+    const { lossFraction, delayMsMax } = network.conditions;
     const change = (): void => {
       if (this.#isOver) return;
       this.#isCalm = !this.#isCalm;
-      Object.assign(network.conditions, this.#isCalm ? { lossShare: 0, delayMsMax: 5 } : { lossShare, delayMsMax });
+      Object.assign(
+        network.conditions,
+        this.#isCalm ? { lossFraction: 0, delayMsMax: 5 } : { lossFraction, delayMsMax },
+      );
       if (this.#isCalm) this.#endFaults();
       world.schedule(this.#isCalm ? 4000 + random.below(8000) : 500 + random.below(4000), change);
     };
@@ -400,7 +403,7 @@ class Scenario implements Site {
     const { world, network, checker } = cluster;
     if (checker.violations.length > 0) return;
     network.heal();
-    network.conditions.lossShare = 0;
+    network.conditions.lossFraction = 0;
     cluster.detector.mistakenFraction = 0;
     // All nodes restart. From now on they often compare the totals of all partitions. In phase one that would hide errors.
     cluster.auditPeriodMs = 20 * secondMs;

@@ -77,8 +77,8 @@ export function nextMetric({ startMs, endMs, metrics, hasLines = false }: Export
   };
 }
 
-/** `ofSlice`: the finished share of the present slice. */
-export function shareOf({ metrics, window }: ExportCursor, ofSlice: number): number {
+/** `ofSlice`: the finished fraction of the present slice. */
+export function fractionOf({ metrics, window }: ExportCursor, ofSlice: number): number {
   return metrics ? (metrics.doneCount + (window ? 0 : ofSlice)) / metrics.count : ofSlice;
 }
 

@@ -19,7 +19,7 @@ import {
   nextMetric,
   nextSlice,
   rangeOfSlice,
-  shareOf,
+  fractionOf,
   withMetrics,
 } from './export-cursor.ts';
 import { type ExportOrder, exportOrderOf } from './export-parameters.ts';
@@ -218,7 +218,7 @@ class ExportSlice {
     const note: ExportNote = {
       ...this.#counts,
       cursor: next && JSON.stringify({ ...next, hasLines }),
-      share: next ? shareOf(this.#cursor, ofSlice) : 1,
+      fraction: next ? fractionOf(this.#cursor, ofSlice) : 1,
       warnings: this.#context.view.warnings(),
     };
     this.#counts = { samplesCount: 0, histogramsCount: 0 };

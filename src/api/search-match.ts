@@ -64,7 +64,7 @@ function similarityMatch(term: string, scoreMin: number): TextMatch {
 }
 
 /** Only an exact match scores 1. */
-const inexactShare = 0.999;
+const inexactFraction = 0.999;
 
 /** The best score over all places where the term may begin. */
 function subsequenceScore(term: readonly string[], text: readonly string[]): number {
@@ -76,7 +76,7 @@ function subsequenceScore(term: readonly string[], text: readonly string[]): num
     if (score === undefined) break;
     best = Math.max(best, score);
   }
-  return best < 0 ? 0 : (best / (term.length * term.length)) * inexactShare;
+  return best < 0 ? 0 : (best / (term.length * term.length)) * inexactFraction;
 }
 
 /**

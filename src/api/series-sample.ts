@@ -24,7 +24,7 @@ export interface SeriesSample {
 /** Up to this number, all series are examined. If there are more, at least half this number. */
 const seriesWanted = 50_000;
 /** Share of a first, quick look, which estimates the number of series. */
-const probeShare = 1 / 1_024;
+const probeFraction = 1 / 1_024;
 
 /** The share with which `sampleSeries` returns about as many series as can be examined quickly. */
 export async function chooseShare(
@@ -32,9 +32,9 @@ export async function chooseShare(
   request: SeriesRequest,
   control: QueryControl,
 ): Promise<number> {
-  const { series } = await sampleSeries(context, request, probeShare, control);
+  const { series } = await sampleSeries(context, request, probeFraction, control);
   let share = 1;
-  while ((series.length / probeShare) * share > seriesWanted && share > 1 / partitionsCount) share /= 2;
+  while ((series.length / probeFraction) * share > seriesWanted && share > 1 / partitionsCount) share /= 2;
   return share;
 }
 

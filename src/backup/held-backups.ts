@@ -8,7 +8,7 @@ import { type BackupList, daysOf, type HeldBackup, readList, type SavedSpan } fr
 import { daysText } from './spans.ts';
 
 /** A crash may take back the last samples that were read but not acknowledged, and that is no loss. */
-const lostShareMin = 0.01;
+const lostFractionMin = 0.01;
 /** A shortened retention can be undone for a day. The second day leaves time for a backup after that. */
 const undoMs = 2 * dayMs;
 const releasedPrefix = 'released/';
@@ -24,7 +24,7 @@ function lacking(days: readonly HeldDay[], spans: readonly SavedSpan[], retained
   const counts = new Map(daysOf(spans).map((day) => [day.startMs, countOf(day) ?? Infinity]));
   return days.filter(
     ({ startMs, samplesCount }) =>
-      startMs >= retainedFromMs && (counts.get(startMs) ?? 0) < samplesCount * (1 - lostShareMin),
+      startMs >= retainedFromMs && (counts.get(startMs) ?? 0) < samplesCount * (1 - lostFractionMin),
   );
 }
 

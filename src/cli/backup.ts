@@ -52,7 +52,7 @@ export async function save(
     random,
     isPartial,
     takesOver,
-    onProgress: ({ share, samplesCount, span }) => progress.show({ share, samplesCount, what: span }),
+    onProgress: ({ share, samplesCount, span }) => progress.show({ fraction: share, samplesCount, what: span }),
     warn: (text) => {
       progress.end();
       tell(`${text}.\n`);

@@ -56,12 +56,12 @@ class ProofRun {
     const { range } = proof;
     const beganMs = clock.monotonicMs();
     let isFirstHourDone = false;
-    await proof.run((share) => {
-      this.#progress.show({ share, what: minuteText(proof.finishedFromMs) });
+    await proof.run((fraction) => {
+      this.#progress.show({ fraction, what: minuteText(proof.finishedFromMs) });
       if (isFirstHourDone || range.endMs - proof.finishedFromMs < hourMs) return;
       isFirstHourDone = true;
-      if (share === 1 || this.findings.metrics.size === 0) return;
-      const left = durationText((clock.monotonicMs() - beganMs) * (1 / share - 1));
+      if (fraction === 1 || this.findings.metrics.size === 0) return;
+      const left = durationText((clock.monotonicMs() - beganMs) * (1 / fraction - 1));
       this.#print(`The newest hour: ${this.#verdict('every series')}. The rest may take up to ${left}.`);
     });
     const finished = { startMs: proof.finishedFromMs, endMs: range.endMs };
@@ -81,8 +81,8 @@ class ProofRun {
 
   async live(): Promise<void> {
     this.#ports.tell(`Waiting ${durationText(watchedMs)} for new samples.\n`);
-    const rulesCount = await proveLive(this.#sides, this.findings, this.#ports, (share) =>
-      this.#progress.show({ share }),
+    const rulesCount = await proveLive(this.#sides, this.findings, this.#ports, (fraction) =>
+      this.#progress.show({ fraction }),
     );
     const rules = this.findings.isEqual && rulesCount > 0 ? `, and ${count(rulesCount, 'healthy rule')}` : '';
     this.#printVerdict(`${this.#verdict('new samples in every series')}${rules}.`);

@@ -21,7 +21,7 @@ export async function compare(command: CompareAction, ports: BackupPorts): Promi
   const progress = new Progress(ports);
   const comparison = await Comparison.prepare(ends, command, await ports.openScratch()).catch(suggestPrometheus);
   const days = await comparison
-    .days(({ share, span }) => progress.show({ share, what: span }))
+    .days(({ share, span }) => progress.show({ fraction: share, what: span }))
     .finally(() => progress.end());
   const { unretainedBeforeMs: startMs } = comparison;
   if (startMs !== undefined) {

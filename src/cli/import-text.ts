@@ -33,7 +33,7 @@ export async function runTextImport(command: ImportCommand, ports: TextCommandPo
       onProgress: (samplesCount, readBytes) =>
         progress.show({
           samplesCount,
-          share: sizeBytes === undefined ? undefined : readBytes / Math.max(1, sizeBytes),
+          fraction: sizeBytes === undefined ? undefined : readBytes / Math.max(1, sizeBytes),
         }),
       onWarning: (warning) => tell(`Warning: ${warning}.\n`),
     },

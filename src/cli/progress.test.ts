@@ -6,15 +6,15 @@ import { Progress } from './progress.ts';
 /** The output after each of these times. */
 function told(
   isTerminal: boolean,
-  states: readonly (readonly [seconds: number, share: number | undefined])[],
+  states: readonly (readonly [seconds: number, fraction: number | undefined])[],
 ): string[] {
   let nowMs = 0;
   const clock: Clock = { nowMs: () => nowMs, monotonicMs: () => nowMs, setTimer: () => assert.fail() };
   const texts: string[] = [];
   const progress = new Progress({ clock, isTerminal, tell: (text) => void texts.push(text) });
-  for (const [seconds, share] of states) {
+  for (const [seconds, fraction] of states) {
     nowMs = 1000 * seconds;
-    progress.show({ share, samplesCount: 1500 * seconds });
+    progress.show({ fraction, samplesCount: 1500 * seconds });
   }
   progress.end();
   return texts;
@@ -36,7 +36,7 @@ test('on a terminal, one line has a bar with the remaining time', () => {
   );
 });
 
-test('without a terminal, there is a line now and then, and no share for input from a pipe', () => {
+test('without a terminal, there is a line now and then, and no fraction for input from a pipe', () => {
   assert.deepEqual(
     told(false, [
       [10, undefined],

@@ -32,10 +32,10 @@ export class Progress implements ProgressDisplay {
     if (nowMs - this.#shownMs < (isTerminal ? redrawMs : lineMs)) return;
     this.#shownMs = nowMs;
     this.#isDrawn = isTerminal;
-    tell(isTerminal ? `\r${barOf(state.share)}${this.describe(state)}\u001b[K` : `${this.describe(state)}\n`);
+    tell(isTerminal ? `\r${barOf(state.fraction)}${this.describe(state)}\u001b[K` : `${this.describe(state)}\n`);
   }
 
-  describe({ share, samplesCount, what }: ProgressState): string {
+  describe({ fraction, samplesCount, what }: ProgressState): string {
     const elapsedMs = Math.max(1, this.#ports.clock.monotonicMs() - this.#startMs);
     const parts: string[] = [];
     if (samplesCount !== undefined) {
@@ -43,9 +43,9 @@ export class Progress implements ProgressDisplay {
       parts.push(`${count(samplesCount, 'sample')}, ${perSecond.toLocaleString('en')} a second`);
     }
     if (what !== undefined) parts.unshift(what);
-    if (share !== undefined) {
-      parts.unshift(`${Math.floor(100 * share)} %`);
-      if (share > 0 && share < 1) parts.push(`${durationText(elapsedMs * (1 / share - 1))} left`);
+    if (fraction !== undefined) {
+      parts.unshift(`${Math.floor(100 * fraction)} %`);
+      if (fraction > 0 && fraction < 1) parts.push(`${durationText(elapsedMs * (1 / fraction - 1))} left`);
     }
     return parts.join(', ');
   }
@@ -56,8 +56,8 @@ export class Progress implements ProgressDisplay {
   }
 }
 
-function barOf(share: number | undefined): string {
-  if (share === undefined) return '';
-  const done = Math.floor(barCharacters * Math.min(1, share));
+function barOf(fraction: number | undefined): string {
+  if (fraction === undefined) return '';
+  const done = Math.floor(barCharacters * Math.min(1, fraction));
   return `[${'#'.repeat(done)}${'-'.repeat(barCharacters - done)}] `;
 }

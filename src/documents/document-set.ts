@@ -14,8 +14,8 @@ import {
 import { ruleSeriesNames, tenantOfName } from './names.ts';
 
 const allBytesMax = 32 * mib;
-/** A tenant other than `default` leaves this share of its own size free. */
-const spareShare = 1 / 8;
+/** A tenant other than `default` leaves this fraction of its own size free. */
+const spareFraction = 1 / 8;
 
 const bytesOf = (documents: readonly ClusterDocument[]): number =>
   documents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
@@ -115,7 +115,7 @@ export class DocumentSet {
     for (const [tenant, own] of Map.groupBy(changed, ({ name }) => tenantOfName(name) ?? defaultTenant)) {
       if (tenant === defaultTenant || growthOf(own) <= 0) continue;
       const ownBytes = bytesOf(this.all.filter(({ name }) => tenantOfName(name) === tenant)) + growthOf(own);
-      if (freeBytes < spareShare * ownBytes)
+      if (freeBytes < spareFraction * ownBytes)
         throw refuse(`the rules of the tenant ${tenant} would leave too little room for those of others; remove some`);
     }
   }

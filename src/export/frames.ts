@@ -8,8 +8,8 @@ export const exportFramesType = 'application/x-timbala-export';
 export interface ExportNote {
   /** With this parameter, any node sends the text that follows. Undefined: none follows. */
   readonly cursor: string | undefined;
-  /** The finished share of the export, from 0 to 1. */
-  readonly share: number;
+  /** The finished fraction of the export, from 0 to 1. */
+  readonly fraction: number;
   readonly samplesCount: number;
   /** Those that were left out. */
   readonly histogramsCount: number;

@@ -26,8 +26,8 @@ import type { ForwardEntry } from './settings/index.ts';
 const roundBytesPerSample = 4 * kib;
 const roundBytesMin = 8 * mib;
 /** Of an entry's memory. The rest is for its cache. */
-const roundShareMax = 0.25;
-const metadataShare = 0.1;
+const roundFractionMax = 0.25;
+const metadataFraction = 0.1;
 /** How far old probes look beyond a round. Each target has had a scrape by then, and no receiver's head moves far ahead of the round. */
 const probedAheadMs = 5 * minuteMs;
 /** How much of the queue is read to find a probe. */
@@ -135,7 +135,7 @@ export class EntrySender {
         this.noteGap('rejected', extent);
       },
     });
-    const metadata = new MetadataSender(entry, endpoint, ports.clock, metadataShare * memoryBytes);
+    const metadata = new MetadataSender(entry, endpoint, ports.clock, metadataFraction * memoryBytes);
     return { ...terms, receiver, metadata, orderCheck };
   }
 
@@ -197,12 +197,12 @@ export class EntrySender {
   #newAttempt(destination: Destination): SendAttempt {
     const { entry, externalLabels, memoryBytes, metadata } = destination;
     const wantedBytes = Math.max(roundBytesMin, roundBytesPerSample * entry.queue_config.max_samples_per_send);
-    const roundBytes = Math.min(wantedBytes, roundShareMax * memoryBytes);
+    const roundBytes = Math.min(wantedBytes, roundFractionMax * memoryBytes);
     const relabeling = relabelingOf(entry.write_relabel_configs, this.#context.ports.hashes);
     const cache = new OutgoingCache(externalLabels, relabeling, memoryBytes - roundBytes);
     const round = new SendRound(entry, cache, this.#counts, roundBytes, metadata.add);
     // Then even twice `max_samples_per_send` would not fit.
-    const isShortOfMemory = 2 * roundBytes > roundShareMax * memoryBytes;
+    const isShortOfMemory = 2 * roundBytes > roundFractionMax * memoryBytes;
     return { ...destination, cache, round, isShortOfMemory, stop: new AbortController() };
   }
 

@@ -19,7 +19,7 @@ const drainMs = 5 * secondMs;
 /** An entry that was removed by mistake loses nothing if it is back within this time. */
 export const removedKeptMs = hourMs;
 /** Of the memory: for batches that find no room on the disk. The entries share the rest. */
-const queueShare = 0.1;
+const queueFraction = 0.1;
 /** The growth of the queue is averaged over one to two of these periods. Less than a minute may not have a scrape of each target. */
 const [growthMs, growthMsMin] = [hourMs / 2, minuteMs];
 
@@ -97,7 +97,7 @@ export class Forwarder {
       end = 0,
       runningMs,
     } = this.#state.loaded ?? {};
-    this.#queue = new BatchQueue(disk, end, queueShare * memoryBytes);
+    this.#queue = new BatchQueue(disk, end, queueFraction * memoryBytes);
     this.#arePositionsLost = !this.#state.loaded && this.#queue.sizeBytes > 0;
     this.#gaps = new GapList(gaps);
     this.#pushedTimes = new PushedTimes(pushedTimes);
@@ -133,7 +133,7 @@ export class Forwarder {
       const sender = this.#senders.get(entry.name) ?? this.#add(entry);
       Object.assign(sender.cursor, { tenant: entry.tenant, pushed: entry.pushed, removedMs: undefined });
       sender.follow(
-        externalLabels && { entry, externalLabels, memoryBytes: ((1 - queueShare) * memoryBytes) / entries.length },
+        externalLabels && { entry, externalLabels, memoryBytes: ((1 - queueFraction) * memoryBytes) / entries.length },
       );
     }
     this.#arePositionsLost = false;

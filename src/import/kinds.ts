@@ -22,8 +22,8 @@ export interface Assumptions {
   readonly mixed: readonly string[];
 }
 
-/** Among the many series of a metric, a few look like the other kind by chance. From this share on, it is no chance. */
-const minorityShareMin = 1 / 10;
+/** Among the many series of a metric, a few look like the other kind by chance. From this fraction on, it is no chance. */
+const minorityFractionMin = 1 / 10;
 /** With fewer changes in a block, a series says too little to differ from its metric. */
 const changesCountMin = 10;
 const counterName = /^(.*)_(total|bucket|count|sum)$/s;
@@ -46,7 +46,7 @@ class Metric {
 
   get mayBeMixed(): boolean {
     const { counter, gauge } = this.#votes;
-    return Math.min(counter, gauge) >= Math.max(1, minorityShareMin * (counter + gauge));
+    return Math.min(counter, gauge) >= Math.max(1, minorityFractionMin * (counter + gauge));
   }
 }
 
@@ -65,12 +65,16 @@ export class Kinds {
   }
 
   /** Damage is left for the import to report. Throws COMMAND_INVALID for a choice that matches nothing, and the errors of a bucket. */
-  async survey(source: ImportSource, blocks: readonly BlockMeta[], onShare: (share: number) => void): Promise<void> {
+  async survey(
+    source: ImportSource,
+    blocks: readonly BlockMeta[],
+    onFraction: (fraction: number) => void,
+  ): Promise<void> {
     const isOpen = (name: string): boolean => {
       if (!this.#metrics.has(name)) this.#metrics.set(name, new Metric());
       return this.#choiceFor(name) === undefined;
     };
-    for await (const { name, behaviour } of behaviours(source, blocks, isOpen, onShare)) {
+    for await (const { name, behaviour } of behaviours(source, blocks, isOpen, onFraction)) {
       this.#metrics.get(name)?.add(behaviour);
     }
     const unused = this.#choices.find(({ regex }) => !this.#metrics.keys().some((name) => regex.testExact(name)));
@@ -82,7 +86,7 @@ export class Kinds {
       source,
       blocks,
       (each) => this.#series.has(each),
-      onShare,
+      onFraction,
     )) {
       const [series, key] = [this.#series.get(name), keyOf(labels)];
       behaviour.add(series?.get(key) ?? new Behaviour());
@@ -141,7 +145,7 @@ async function* behaviours(
   source: ImportSource,
   blocks: readonly BlockMeta[],
   isWanted: (name: string) => boolean,
-  onShare: (share: number) => void,
+  onFraction: (fraction: number) => void,
 ): AsyncGenerator<{ readonly name: string; readonly labels: readonly RawLabel[]; readonly behaviour: Behaviour }> {
   const allCount = blocks.reduce((sum, { seriesCount }) => sum + seriesCount, 1);
   let doneCount = 0;
@@ -150,7 +154,7 @@ async function* behaviours(
     try {
       block = await Block.open(source, meta);
       for await (const series of block.index.series(() => {})) {
-        onShare(Math.min(1, doneCount++ / allCount));
+        onFraction(Math.min(1, doneCount++ / allCount));
         const labels = block.labelsOf(series);
         const name = metricOf(labels);
         if (!isWanted(name)) continue;

@@ -19,10 +19,11 @@ export interface OtherValues {
 export type ComparedValue = number | readonly [count: number, sum: number];
 
 /** VictoriaMetrics keeps about twelve digits, and text may have fewer. */
-const toleranceShare = 1e-9;
+const toleranceFraction = 1e-9;
 
 const areNear = (a: number, b: number): boolean =>
-  Object.is(a, b) || (Number.isFinite(a - b) && Math.abs(a - b) <= toleranceShare * Math.max(Math.abs(a), Math.abs(b)));
+  Object.is(a, b) ||
+  (Number.isFinite(a - b) && Math.abs(a - b) <= toleranceFraction * Math.max(Math.abs(a), Math.abs(b)));
 
 function areAlike(a: ComparedValue, b: ComparedValue): boolean {
   if (typeof a === 'number' || typeof b === 'number') return typeof a === typeof b && areNear(a as number, b as number);

@@ -16,7 +16,7 @@ const linksMax = 40;
 /** As it was last read. The types are by mount point; of several mounts at one point, the last one counts. */
 let mounts = { text: '', types: new Map<string, string>() };
 
-/** The real paths of local folders, only for the calls of one moment: a remote mount may be mounted at any time. */
+/** The real paths of local folders, only for the calls of one moment: a file system may be mounted at any time. */
 let localFolders: Map<string, string> | undefined;
 
 function readMounts(): void {
@@ -39,7 +39,7 @@ function unlessFailing<Result>(call: () => Result): Result | undefined {
   }
 }
 
-/** A name for what the path depends on, such as the mount point of its remote mount. Undefined: it is local. */
+/** A name for what the path depends on, such as its mount point. Undefined: it is local. */
 export function remoteMountOf(path: string): string | undefined {
   if (!localFolders) {
     readMounts();
@@ -59,7 +59,7 @@ export function remoteMountOf(path: string): string | undefined {
     const name = names.shift() as string;
     const next = join(folder, name);
     if (next !== '/' && !localTypes.test(types.get(next) ?? 'rootfs')) {
-      // An automounter has several remote mounts below its own mount.
+      // An automounter has several mounts below its own.
       const whole = join(next, ...names, '/');
       return [...types.keys()].findLast((point) => whole.startsWith(`${point}/`)) ?? next;
     }

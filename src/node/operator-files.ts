@@ -1,5 +1,5 @@
 // The files that an operator names, and the environment. A local file is read at once. One on a remote mount is read by a helper process,
-// so that a remote mount that hangs holds up only those who need it.
+// so that a mount that hangs holds up only those who need it.
 import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { type ErrorCode, errorMessage, hasCode, kib, mib, reportIfBug, secondMs, TimbalaError } from '../base/index.ts';
 import type { OperatorFiles } from '../ports/index.ts';
@@ -15,7 +15,7 @@ const running = new Map<string, Promise<unknown>>();
 /** The calls that have timed out the last time, with that error. */
 const late = new Map<string, unknown>();
 
-/** Equal calls share one thread. A call that has timed out fails at once until the remote mount responds again, so nobody waits for it twice. */
+/** Equal calls share one thread. A call that has timed out fails at once until the mount responds again, so nobody waits for it twice. */
 export function callOnMount<Result>(mount: string, ...call: BlockingCall): Promise<Result> {
   noteUnwatched();
   const key = JSON.stringify(call);

@@ -4,8 +4,8 @@ import { getHeapStatistics } from 'node:v8';
 import { mib } from '../base/index.ts';
 
 const lookMs = 500;
-/** A thread that has worked for less than this share of `lookMs` is idle. */
-const idleShareMax = 0.05;
+/** A thread that has worked for less than this fraction of `lookMs` is idle. */
+const idleFractionMax = 0.05;
 /** A larger heap belongs to a thread with work. It collects by itself, and would pause for longer than some 20 ms. */
 const heapBytesMax = 32 * mib;
 
@@ -15,7 +15,7 @@ export function collectStartGarbage(): void {
   const before = performance.eventLoopUtilization();
   const look = (): void => {
     if (getHeapStatistics().used_heap_size > heapBytesMax) return;
-    if (performance.eventLoopUtilization(before).utilization > idleShareMax) collectStartGarbage();
+    if (performance.eventLoopUtilization(before).utilization > idleFractionMax) collectStartGarbage();
     else collect();
   };
   setTimeout(look, lookMs).unref();

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { kib } from '../base/index.ts';
 import { BoundedMap } from './known-selectors.ts';
 
-test('map keep thousands of short selectors, but few long ones', () => {
+test('a bounded map keeps thousands of short selectors, but few long ones', () => {
   const keptOf = (count: number, length: number): number => {
     const map = new BoundedMap<true>();
     const keys = Array.from({ length: count }, (_, i) => String(i).padEnd(length));

@@ -54,10 +54,11 @@ export class HistoryProof {
     return differences.size > 0 && differences.keys().every((metric) => this.#goesOn(metric));
   }
 
-  /** `onStep` gets the finished share of the range, after each metric and after each interval. */
-  async run(onStep: (share: number) => void): Promise<void> {
+  /** `onStep` gets the finished fraction of the range, after each metric and after each interval. */
+  async run(onStep: (fraction: number) => void): Promise<void> {
     const findings = this.#findings;
-    const shareAt = (timeMs: number): number => (this.range.endMs - timeMs) / (this.range.endMs - this.range.startMs);
+    const fractionAt = (timeMs: number): number =>
+      (this.range.endMs - timeMs) / (this.range.endMs - this.range.startMs);
     for (const interval of intervalsOf(this.range)) {
       const { startMs, endMs } = interval;
       const slices = await findings.attempt('The list of metrics', startMs, () => this.#sides.metrics(interval));
@@ -68,11 +69,11 @@ export class HistoryProof {
         if (outcome?.hasSamples) findings.metrics.add(slice.metric);
         if (outcome?.difference) findings.add(slice.metric, outcome.difference);
         for (const hourStartMs of outcome?.downsampledHoursMs ?? []) this.#noteDownsampled(hourStartMs);
-        onStep(shareAt(endMs - ((endMs - startMs) * at) / (slices?.length ?? 1)));
+        onStep(fractionAt(endMs - ((endMs - startMs) * at) / (slices?.length ?? 1)));
       }
       if (findings.earlyEnd !== undefined) return;
       this.finishedFromMs = startMs;
-      onStep(shareAt(startMs));
+      onStep(fractionAt(startMs));
     }
   }
 

@@ -20,12 +20,12 @@ interface ListedRule {
 export const watchedMs = 2 * minuteMs;
 const stateLabel = 'alertstate';
 
-/** Returns how many healthy rules the foreign side has. `onStep` gets the finished share of the metrics. */
+/** Returns how many healthy rules the foreign side has. `onStep` gets the finished fraction of the metrics. */
 export async function proveLive(
   sides: ProofSides,
   findings: Findings,
   { clock, signal }: { readonly clock: Clock; readonly signal: AbortSignal },
-  onStep: (share: number) => void,
+  onStep: (fraction: number) => void,
 ): Promise<number> {
   // Only after this wait are Timbala's samples of the last two minutes newer than every import.
   await sleepUnlessAborted(clock, watchedMs, signal);

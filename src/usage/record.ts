@@ -19,10 +19,10 @@ const namesCountMax = 100_000;
 const tenantsCountMax = 10_000;
 const tenantBytes = 600;
 const sizeBytesMax = 14 * mib;
-/** A full record is trimmed to this share of its bounds, so that the next name does not fill it again. */
-const trimmedShare = 0.9;
+/** A full record is trimmed to this fraction of its bounds, so that the next name does not fill it again. */
+const trimmedFraction = 0.9;
 /** While it waits to be trimmed, it may grow to this share. */
-const overfullShare = 1.25;
+const overfullFactor = 1.25;
 /** A metric that had no samples for longer arrives again. A weekly job stays, even if it fails once. */
 const pauseDaysMax = 14;
 
@@ -130,7 +130,7 @@ export class UsageRecord {
   /** An overfull record takes no more. */
   #takers(tenants: Tenants, today: number): TenantReads[] {
     const names = tenants === 'all' ? [anyTenant] : tenants;
-    if (this.fullness < overfullShare) return names.map((name) => this.#readsOf(name));
+    if (this.fullness < overfullFactor) return names.map((name) => this.#readsOf(name));
     for (const name of names) this.lose(this.#tenants.has(name) ? name : anyTenant, today, 'size');
     return [];
   }
@@ -148,7 +148,7 @@ export class UsageRecord {
    * gives those of a tenant, or undefined if they are not known now.
    */
   async trim(storedNames: (tenant: string) => Promise<ReadonlySet<string> | undefined>): Promise<void> {
-    const isDone = (): boolean => this.fullness <= trimmedShare;
+    const isDone = (): boolean => this.fullness <= trimmedFraction;
     for (const [tenant, reads] of [...this.#tenants].sort(([, a], [, b]) => b.namesCount - a.namesCount)) {
       const stored = isDone() || reads.namesCount === 0 ? undefined : await storedNames(tenant);
       if (stored) reads.removeNamesUnless((name) => stored.has(name));
@@ -162,7 +162,7 @@ export class UsageRecord {
   /** One with a loss stays while there is room, because its loss would have to count for all. */
   #removeEmptyTenants(): void {
     for (const [tenant, reads] of this.#tenants) {
-      if (tenant === anyTenant || !reads.isEmpty || (reads.hasLosses && this.fullness <= trimmedShare)) continue;
+      if (tenant === anyTenant || !reads.isEmpty || (reads.hasLosses && this.fullness <= trimmedFraction)) continue;
       this.#tenants.delete(tenant);
       this.#tally.sizeBytes -= tenantBytes;
       if (reads.hasLosses) this.#readsOf(anyTenant).merge(reads.plain());

@@ -64,7 +64,7 @@ class Site {
       lack: undefined,
       areTenantsOn: true,
       isScraping: false,
-      ownedShare: 1,
+      ownedFraction: 1,
       ownNames: ['process_open_fds'],
     };
     const known = { activeCounts: tableOf(this.names, (index) => 100 - index), record: this.record.plain() };
@@ -268,7 +268,7 @@ test('a read counts for each tenant of its reader, and no tenant learns of the o
 test('a member scales up its share, and sums cover the rows that are not listed', async () => {
   const site = new Site();
   site.names = ['a', 'b', 'c'];
-  const { metrics: rows, tenants } = await site.report({ ownedShare: 0.5, limit: 1 });
+  const { metrics: rows, tenants } = await site.report({ ownedFraction: 0.5, limit: 1 });
   assert.deepEqual(
     [rows.map(({ metric, bytesPerDay }) => [metric, bytesPerDay]), tenants[0]?.bytesPerDay],
     [[['c', 600]], 1200],
@@ -280,7 +280,7 @@ test('a metric that is newer than the measured day is estimated by its series, a
   const site = new Site();
   site.names = ['a', 'b', 'c'];
   const counts = new Map(Object.entries({ a: 10, b: 10, c: 3000, fresh: 6000 }));
-  const order = { activeCounts: new Map([['default', counts]]), tenants: ['default'], ownedShare: 0.5 };
+  const order = { activeCounts: new Map([['default', counts]]), tenants: ['default'], ownedFraction: 0.5 };
   const { metrics: rows, tenants } = await site.report(order);
   assert.deepEqual(
     rows.map(({ metric, bytesPerDay, isEstimated }) => [metric, bytesPerDay, isEstimated]),

@@ -39,8 +39,8 @@ export interface ReportOrder extends Pick<UsagePage, 'lack' | 'areTenantsOn' | '
   readonly activeCounts: ByMetric;
   /** The names of the node's own metrics. */
   readonly ownNames: readonly string[];
-  /** The share of the cluster's series that this node stores. */
-  readonly ownedShare: number;
+  /** The fraction of the cluster's series that this node stores. */
+  readonly ownedFraction: number;
 }
 
 export interface ReportSources {
@@ -77,11 +77,11 @@ const shownMs = (day: number, { today }: ReportOrder): number => Math.min(day, t
 function typicalSeriesBytes(
   bytes: ReadonlyMap<string, number>,
   activeCounts: ReadonlyMap<string, number>,
-  ownedShare: number,
+  ownedFraction: number,
 ): number {
   const sizes = [...activeCounts].flatMap(([metric, count]) => {
     const measured = bytes.get(metric);
-    return measured && count > 0 ? measured / ownedShare / count : [];
+    return measured && count > 0 ? measured / ownedFraction / count : [];
   });
   return sizes.sort((a, b) => a - b)[sizes.length >> 1] ?? usualSeriesBytes;
 }
@@ -95,7 +95,7 @@ function tenantReport({ tenant, tables, stays, bytes }: TenantFacts, order: Repo
     generatedName.test(metric) ||
     scrapeReportName.test(metric) ||
     (tenant === defaultTenant && order.ownNames.includes(metric));
-  const seriesBytes = bytes ? typicalSeriesBytes(bytes, activeCounts, order.ownedShare) : 0;
+  const seriesBytes = bytes ? typicalSeriesBytes(bytes, activeCounts, order.ownedFraction) : 0;
   const rows = names.map((metric): Row => {
     const [readDay, arrivalDay] = [dayOf.get(metric), stays.get(metric)?.[0]];
     const daysCount = ageOf(Math.max(lostDay, readDay ?? 0, arrivalDay ?? Infinity));
@@ -106,7 +106,7 @@ function tenantReport({ tenant, tables, stays, bytes }: TenantFacts, order: Repo
       metric,
       activeCount,
       bytesPerDay:
-        bytes && Math.round(measured === undefined ? activeCount * seriesBytes : measured / order.ownedShare),
+        bytes && Math.round(measured === undefined ? activeCount * seriesBytes : measured / order.ownedFraction),
       isEstimated: bytes !== undefined && measured === undefined,
       arrivedMs: arrivalDay && shownMs(arrivalDay, order),
       lastReadMs: readDay && shownMs(readDay, order),
@@ -137,7 +137,7 @@ function tenantReport({ tenant, tables, stays, bytes }: TenantFacts, order: Repo
 export async function usageReport(order: ReportOrder, sources: ReportSources): Promise<UsagePage> {
   const { record, lack, areTenantsOn, isScraping } = order;
   const { window, bytes }: DailyBytes =
-    order.ownedShare > 0 ? await sources.dailyBytes() : { window: undefined, bytes: new Map() };
+    order.ownedFraction > 0 ? await sources.dailyBytes() : { window: undefined, bytes: new Map() };
   const [reads, arrivals] = [new Map(record.tenants), new Map(record.arrivals)];
   const tenants = new Set(
     [...order.activeCounts.keys(), ...bytes.keys()].filter((name) => hasTenant(order.tenants, name)),

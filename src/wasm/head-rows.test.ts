@@ -118,11 +118,11 @@ test('a series that passes through is not dead until it is asked anew', () => {
     { ref: 1, timestampsMs: [1] },
     { ref: 39, timestampsMs: [] },
   ]);
-  assert.equal(head.deadSeriesShare(), 1);
+  assert.equal(head.deadSeriesFraction(), 1);
   head.markPassing();
-  assert.equal(head.deadSeriesShare(), 38 / 40);
+  assert.equal(head.deadSeriesFraction(), 38 / 40);
   head.append(head.openGeneration());
-  assert.equal(head.deadSeriesShare(), 38 / 40);
+  assert.equal(head.deadSeriesFraction(), 38 / 40);
   head.clearPassing();
-  assert.equal(head.deadSeriesShare(), 39 / 40);
+  assert.equal(head.deadSeriesFraction(), 39 / 40);
 });

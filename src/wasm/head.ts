@@ -428,7 +428,7 @@ export class Head {
    * The share (0 to 1) of registered series that have no sample in a live generation and were not marked by
    * `markPassing`. If it exceeds 1/3, start a new head.
    */
-  deadSeriesShare(): number {
+  deadSeriesFraction(): number {
     const { seriesCount } = this.#kernel;
     const dead = this.#kernel.exports.deadSeries(this.#passing?.address ?? 0, this.#passingBits);
     return seriesCount === 0 ? 0 : dead / seriesCount;

@@ -60,7 +60,7 @@ function play(lanesCount: number, seed: number): unknown[] {
       const { firstUsed, lateRows, ...counts } = head.append(slot);
       answers.push(counts, seriesOf(firstUsed).sort(), lateRows.toSorted());
     }
-    answers.push({ ...head.generationStats(slot), bytes: 0 }, head.deadSeriesShare().toFixed(9));
+    answers.push({ ...head.generationStats(slot), bytes: 0 }, head.deadSeriesFraction().toFixed(9));
   }
   return answers;
 }

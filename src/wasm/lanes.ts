@@ -148,8 +148,8 @@ export class Lanes {
     };
   }
 
-  /** The share of its memory that the fullest lane uses. */
-  get fullestShare(): number {
+  /** The fraction of its memory that the fullest lane uses. */
+  get fullestFraction(): number {
     return Math.max(...this.#heads.map((head) => head.stats()).map(({ bytes, bytesMax }) => bytes / bytesMax));
   }
 
@@ -169,8 +169,8 @@ export class Lanes {
     }));
   }
 
-  deadSeriesShare(): number {
-    const deadCount = sumOf(this.#heads, (head) => head.deadSeriesShare() * head.seriesCount);
+  deadSeriesFraction(): number {
+    const deadCount = sumOf(this.#heads, (head) => head.deadSeriesFraction() * head.seriesCount);
     return deadCount / Math.max(1, this.stats().seriesCount);
   }
 

@@ -6,7 +6,7 @@ import { sendBody } from '../../bench/load/sender.ts';
 import { hourMs, secondMs } from '../../src/base/index.ts';
 
 export const intervalMs = 100 * secondMs;
-const replacedSharePerHour = 1 / 20;
+const replacedFractionPerHour = 1 / 20;
 const connectionsCount = 8;
 
 /** Two of three counters stand still, as in real exporters. The others rise unevenly. No value is 0, so each sample changes a sum. */
@@ -46,7 +46,7 @@ export class Fleet {
 
   /** The pod at a place of the fleet, and how often it was scraped before. The places take turns to get a new pod. */
   #podAt(place: number): { readonly pod: number; readonly age: number } {
-    const replacedAt = Math.ceil((((place + 1) / this.podsCount / replacedSharePerHour) * hourMs) / intervalMs);
+    const replacedAt = Math.ceil((((place + 1) / this.podsCount / replacedFractionPerHour) * hourMs) / intervalMs);
     const age = this.scrapesCount - replacedAt;
     return age < 0 ? { pod: place, age: this.scrapesCount } : { pod: this.podsCount + place, age };
   }

@@ -13,14 +13,14 @@ export const scrapesOf = { window: 72, restart: 60 } as const;
 export type Course = keyof typeof scrapesOf;
 
 /** Threads with less of a phase's CPU time are not listed. */
-const listedShareMin = 0.01;
+const listedFractionMin = 0.01;
 const scrapesPerReport = 12;
 const seriesPerCount = 100_000;
 /** Sums cost as much again as counts, so only some metrics get them. */
 const metricsPerSum = 8;
 const replayMsMax = 3 * hourMs;
-/** A merge takes at least this share of a processor. The member looks for one every 15 s. */
-const [busyShareMin, idleSecondsMax] = [0.5, 45];
+/** A merge takes at least this fraction of a processor. The member looks for one every 15 s. */
+const [busyFractionMin, idleSecondsMax] = [0.5, 45];
 
 const secondsOf = (timeMs: number): string => String(timeMs / secondMs);
 
@@ -118,7 +118,7 @@ export class CapacityRun {
     for (let idleCount = 0; !member.log().some(isOfWindow);) {
       const before = member.node.process.cpuSeconds();
       await sleep(secondMs);
-      idleCount = member.node.process.cpuSeconds() - before < busyShareMin ? idleCount + 1 : 0;
+      idleCount = member.node.process.cpuSeconds() - before < busyFractionMin ? idleCount + 1 : 0;
       if (idleCount > idleSecondsMax) throw new Error('the member is idle, and has not merged the window');
     }
   }
@@ -156,7 +156,7 @@ export class CapacityRun {
       Map.groupBy(usage.values(), (thread) => thread.name),
       ([thread, all]) => ({ thread, seconds: all.reduce((sum, each) => sum + each.cpuSeconds, 0) }),
     )
-      .filter(({ seconds }) => seconds >= listedShareMin * total)
+      .filter(({ seconds }) => seconds >= listedFractionMin * total)
       .sort((a, b) => b.seconds - a.seconds);
     const microseconds = (1e6 * total) / (samplesCount ?? this.#fleet.samplesCount);
     console.log(

@@ -84,8 +84,8 @@ async function compareRandomly(): Promise<void> {
   }
 }
 
-/** The bytes of the answers for a sum, as a share of those for its samples. */
-async function bytesShareOf(metric: string): Promise<number> {
+/** The bytes of the answers for a sum, as a fraction of those for its samples. */
+async function bytesFractionOf(metric: string): Promise<number> {
   const ofSum = await site.counted(() => panel(`sum by (team) (rate(${metric}[3m]))`));
   const ofSamples = await site.counted(() => panel(`sum(rate(${metric}[3m]) unless vector(0))`));
   return ofSum('bytes') / ofSamples('bytes');
@@ -102,7 +102,7 @@ after(() => site.close());
 
 test('owners aggregate the floats, pairs and histograms of the current window', async () => {
   for (const metric of metrics) {
-    const share = await bytesShareOf(metric);
+    const share = await bytesFractionOf(metric);
     // Frames of samples are compressed, and digests cannot be.
     assert.ok(share < 1 / 3, `${metric}: ${share}`);
   }

@@ -9,9 +9,9 @@ import { type Offer, type Outcome, samplesPerWrite, type SeriesKind, Surge } fro
 const overloadFactor = 3;
 /** Offered beyond that, because the last requests may find no free connection in time. */
 const offerMargin = 1.05;
-const storedShareMin = 0.7;
+const storedFractionMin = 0.7;
 /** Of the writes that were let in. */
-const failedShareMax = 0.01;
+const failedFractionMax = 0.01;
 /** So few connections are held back by waiting for their answers, and can't send as much as they are offered. */
 const heldBackConnectionsMax = 256;
 /** Members become faster while their code is compiled. So a probe is repeated until it gains less than this. */
@@ -55,7 +55,7 @@ async function offer(stage: Stage, surge: Surge, offered: Offer): Promise<Outcom
       `${Math.round(storedPerSecond * samplesPerWrite)} were stored; ${refusedCount} writes refused, ${failures.length} failed, ` +
       `${(await fleet.total(hintsMetric)) - hintsBefore} hints; ${cores().text}`,
   );
-  if (failures.length > (failedShareMax * storedPerSecond * offered.durationMs) / secondMs)
+  if (failures.length > (failedFractionMax * storedPerSecond * offered.durationMs) / secondMs)
     journal.violated(`${failures.length} writes were not refused at the door, but failed: ${failures[0]}`);
   if ((await fleet.total(deathsMetric)) > deathsBefore) journal.violated('gossip took a member for dead');
   return outcome;
@@ -107,7 +107,7 @@ export function overloaded(plan: OverloadPlan): Fault {
       const sent = (outcome.sentWhileRefusingPerSecond ?? outcome.sentPerSecond) / capacity;
       const stored = outcome.storedPerSecond / capacity;
       journal.note(`of their capacity, the members were sent ${percent(sent)}, and stored ${percent(stored)}`);
-      if (stored < storedShareMin) journal.violated(`less than ${percent(storedShareMin)} was stored`);
+      if (stored < storedFractionMin) journal.violated(`less than ${percent(storedFractionMin)} was stored`);
       if (sent < overloadFactor && connectionsCount > heldBackConnectionsMax)
         journal.violated(`less than ${percent(overloadFactor)} was sent: the members were slow to refuse`);
     },

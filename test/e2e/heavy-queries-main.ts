@@ -9,7 +9,7 @@ import { type ServerOptions, startTimbala } from '../support/servers.ts';
 import { answerOf, heavyPaths, helpsCount, instantPath, loadFleet, loadHour } from './heavy-queries.ts';
 
 /** Data files decode these simple values so fast that there is less to share. */
-const latencySharesMax = { 'the head': 0.75, 'data files': 0.85 };
+const latencyFractionsMax = { 'the head': 0.75, 'data files': 0.85 };
 const [warmUpCount, roundsCount, timesPerRound] = [6, 3, 5];
 
 /** A module for the node's threads, which loses each call for helpers. */
@@ -65,11 +65,11 @@ async function helpers(): Promise<void> {
     await start('alone', { extraArguments, environment }),
   ];
   await Promise.all(started.map(({ url }) => loadHour(url, endMs)));
-  for (const [place, shareMax] of Object.entries(latencySharesMax)) {
+  for (const [place, fractionMax] of Object.entries(latencyFractionsMax)) {
     for (const node of started) await (place === 'the head' ? node.quiet(minuteMs) : flush(node));
     for (const [name, path] of Object.entries(heavyPaths(endMs))) {
       const share = await compareLatency(`${name} from ${place}`, path, helped, alone);
-      if (share > shareMax) process.exitCode = 1;
+      if (share > fractionMax) process.exitCode = 1;
     }
   }
   assert.equal(await helpsCount(alone.url), 0);

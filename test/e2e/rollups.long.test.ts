@@ -16,8 +16,8 @@ interface Explained {
   readonly explain: { readonly parts: readonly { samplesRead: number; samplesFromRollups?: number }[] };
 }
 
-/** Demands the recorded answers, and returns the share of their samples that came from rollups. */
-async function sparedShare({ url }: ServerProcess, recorded: object): Promise<number> {
+/** Demands the recorded answers, and returns the fraction of their samples that came from rollups. */
+async function sparedFraction({ url }: ServerProcess, recorded: object): Promise<number> {
   let [read, spared] = [0, 0];
   for (const [question, result] of Object.entries(recorded)) {
     const response = await fetch(`${url}/api/v1/${question}&explain=true`);
@@ -37,7 +37,7 @@ for (const version of ['0.1.0', '0.2.0']) {
     cpSync(golden, join(directory, 'data'), { recursive: true });
     let server = await startTimbala({ directory });
     t.after(() => server.kill());
-    await until(async () => (await sparedShare(server, recorded)) > 0.98, 'both parts have rollups');
+    await until(async () => (await sparedFraction(server, recorded)) > 0.98, 'both parts have rollups');
 
     await server.stop();
     const parts = join(directory, 'data', 'parts');
@@ -50,7 +50,7 @@ for (const version of ['0.1.0', '0.2.0']) {
     bytes.writeUInt8(bytes.readUInt8(at + 100) ^ 1, at + 100);
     writeFileSync(index, bytes);
     server = await startTimbala({ directory });
-    const share = await sparedShare(server, recorded);
+    const share = await sparedFraction(server, recorded);
     assert.ok(share > 0.4 && share < 0.6, `${share}`);
   });
 }

@@ -23,7 +23,7 @@ import {
 } from '../crash/world.ts';
 import { testSeeds } from '../support/seeds.ts';
 
-const always = { startShareMin: 0, bodyBytesMin: 0 };
+const always = { startFractionMin: 0, bodyBytesMin: 0 };
 const replication = { onLogCut: () => Promise.resolve(new Uint8Array(0)) };
 
 const scrape = (first: number, count: number, timestampMs: number): Sample[] =>

@@ -166,7 +166,7 @@ test('a dropped series counts as written, with all that belongs to it, and is no
 test('no cache lets a series past a drop, or back in after it has ended', async () => {
   const clock = new SimClock(startMs);
   const held = new HeldFronts(clock);
-  const fronts = { startShareMin: 0, bodyBytesMin: 0, count: 2, spawn: held.spawn };
+  const fronts = { startFractionMin: 0, bodyBytesMin: 0, count: 2, spawn: held.spawn };
   const world = await openLimited('series_per_metric: 10', { clock, fronts });
   const start = (all: readonly Labelled[]): Promise<WriteOutcome> =>
     world.storage.ingester.write(wrapSnappy(encodeSymbolizedRequest(floatsOf(world, all))), 2, 'default', sender);

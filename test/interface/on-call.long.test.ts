@@ -214,10 +214,10 @@ const layers = new URLSearchParams({
 
 async function stackGraph(site: WatchedPage): Promise<void> {
   const { page } = site;
-  const pointsAt = (heightShare: number, tip: RegExp) =>
+  const pointsAt = (heightFraction: number, tip: RegExp) =>
     eventually(async () => {
       const { x, y, width, height } = (await page.locator('.u-over').boundingBox()) ?? assert.fail('no plot');
-      await page.mouse.move(x + width / 4, y + height * (1 - heightShare));
+      await page.mouse.move(x + width / 4, y + height * (1 - heightFraction));
       assert.match((await page.locator('.graph-tip').allInnerTexts()).join().trim(), tip);
     });
   await button(page, 'Stacked').press('Enter');

@@ -131,9 +131,9 @@ async function sparedBy(text: string, steps: Steps = {}): Promise<number> {
   return stats.samplesRolledUpCount / all.samplesLoadedCount;
 }
 
-async function assertSpared(text: string, shareMin: number, steps?: Steps): Promise<void> {
+async function assertSpared(text: string, fractionMin: number, steps?: Steps): Promise<void> {
   const share = await sparedBy(text, steps);
-  assert.ok(share >= shareMin, `${text} spared only ${share}`);
+  assert.ok(share >= fractionMin, `${text} spared only ${share}`);
 }
 
 const overTime = ['min', 'max', 'sum', 'avg', 'count', 'last', 'first', 'present'].map((name) => `${name}_over_time`);

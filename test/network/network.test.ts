@@ -239,7 +239,7 @@ suite('the simulated network only', () => {
   test('loses, doubles and reorders as told', async () => {
     const world = new SimWorld(3);
     const network = new SimNetwork(world);
-    Object.assign(network.conditions, { lossShare: 0.3, duplicateShare: 0.2, delayMsMin: 1, delayMsMax: 50 });
+    Object.assign(network.conditions, { lossFraction: 0.3, duplicateFraction: 0.2, delayMsMin: 1, delayMsMax: 50 });
     const received: number[] = [];
     const to = await network
       .at('b')

@@ -13,7 +13,7 @@ export interface PlannedWindow extends StoredWindow {
 }
 
 /** Senders seldom offer exactly as many partitions. If the largest offer always won, one sender would do all the work. */
-const largeShareMin = 0.9;
+const largeFractionMin = 0.9;
 
 export const overlap = (a: HalfOpenRange, b: HalfOpenRange): boolean => a.startMs < b.endMs && b.startMs < a.endMs;
 
@@ -55,7 +55,7 @@ export function chooseSender(
     sender,
     partitions: partitions.filter((partition) => sender.partitions.has(partition)),
   }));
-  const countMin = Math.max(1, ...shares.map((share) => largeShareMin * share.partitions.length));
+  const countMin = Math.max(1, ...shares.map((share) => largeFractionMin * share.partitions.length));
   const large = shares.filter((share) => share.partitions.length >= countMin);
   return large.sort((a, b) => load(a.sender.name) - load(b.sender.name))[0];
 }

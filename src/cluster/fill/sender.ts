@@ -16,8 +16,8 @@ import {
 import { lackedPartitions } from './totals.ts';
 
 /** In deadlines of a question: how long an answer waits for the piece, and how long a piece waits for the next question. */
-const waitShare = 1 / 3;
-const idleShare = 4;
+const waitFraction = 1 / 3;
+const idleFactor = 4;
 /** A receiver may ask for other sizes than this node would, but an answer must fit a frame. */
 const chunkBytesMax = 4 * mib;
 
@@ -67,7 +67,7 @@ export class PieceSender {
       const piece = this.#open(request);
       this.#jobs.set(key, { piece, fileSizes: piece.then((opened) => opened?.fileSizes ?? []) });
     }
-    return waitAtMost(state.clock, waitShare * timing.copyDeadlineMs, this.#job(key).fileSizes);
+    return waitAtMost(state.clock, waitFraction * timing.copyDeadlineMs, this.#job(key).fileSizes);
   }
 
   /** The exchange has given this node all deletes that the receiver had when it asked. */
@@ -97,7 +97,7 @@ export class PieceSender {
     const job = this.#jobs.get(key);
     if (!job) throw new TimbalaError('PIECE_RELEASED', `${state.name} no longer has these data files; ask for another`);
     job.expiry?.cancel();
-    job.expiry = state.clock.setTimer(idleShare * timing.copyDeadlineMs, () => void this.#end(key));
+    job.expiry = state.clock.setTimer(idleFactor * timing.copyDeadlineMs, () => void this.#end(key));
     return job;
   }
 

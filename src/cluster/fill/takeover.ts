@@ -13,7 +13,7 @@ import type { FillContext } from './questions.ts';
 import { Round, type RoundHost } from './round.ts';
 
 /** If a larger share of a window's partitions differs or belongs to other nodes, its parts would save nothing. */
-const uselessShareMax = 0.5;
+const uselessFractionMax = 0.5;
 /** One window may fail for a reason of its own. After this many in a row, the others would only wait for the same failure. */
 const failuresMax = 2;
 
@@ -100,7 +100,7 @@ export class Takeover {
     if (differing.size > 0) differing = await this.#differing(window, await this.#store.hideDeleted(), senders);
     const partitions = stored.map(({ partition }) => partition);
     const uselessCount = partitions.filter((each) => differing.has(each) || !state.isOwner(each)).length;
-    if (uselessCount > uselessShareMax * partitions.length)
+    if (uselessCount > uselessFractionMax * partitions.length)
       return `${uselessCount} of ${partitions.length} partitions differ, or belong to other nodes`;
     if (differing.size > 0) {
       await this.#fill(window, [...differing], senders);

@@ -6,7 +6,7 @@ import type { LocalStore } from '../contracts.ts';
  * A partition is sent again as a whole unless the receiver has this share of it. A sample that repair sends takes over ten times
  * the bytes of one in a piece.
  */
-const keptShareMin = 0.9;
+const keptFractionMin = 0.9;
 /** Other reads of the store may run between two batches. */
 const batchPartitions = 4096;
 
@@ -31,6 +31,6 @@ export async function lackedPartitions(
   let next = 0;
   return extent.partitions.filter((_, index) => {
     const theirs = theirCounts[index] ?? 0;
-    return theirs === 0 || theirs < keptShareMin * (ownCounts[next++] ?? 0);
+    return theirs === 0 || theirs < keptFractionMin * (ownCounts[next++] ?? 0);
   });
 }

@@ -177,7 +177,7 @@ suite('peer connections under faults', () => {
   async function run(seed: number): Promise<string> {
     const world = new SimWorld(seed);
     const network = new SimNetwork(world);
-    network.conditions.lossShare = 0.05;
+    network.conditions.lossFraction = 0.05;
     network.conditions.delayMsMax = 20;
     const names = ['a', 'b', 'c'];
     const random = new SeededRandom(seed);

@@ -16,7 +16,7 @@ const passingCodes = [
   'PEER_STARTING',
 ] as const;
 /** The pause is then shorter by this factor. */
-const passingShare = 20;
+const passingFactor = 20;
 
 export const isBriefRefusal = (error: unknown): boolean => hasCode(error, ...passingCodes);
 
@@ -40,7 +40,7 @@ export class Backoff {
     const count = (this.#failures.get(name)?.count ?? 0) + 1;
     const passes = isBriefRefusal(error);
     const doublings = this.#isAlive(name) === false ? doublingsMax : Math.min(count - 1, doublingsMax);
-    const restMs = passes ? this.#firstMs / passingShare : this.#firstMs * 2 ** doublings;
+    const restMs = passes ? this.#firstMs / passingFactor : this.#firstMs * 2 ** doublings;
     this.#failures.set(name, { count: passes ? count - 1 : count, untilMs: this.#clock.monotonicMs() + restMs });
   }
 

@@ -13,7 +13,7 @@ const deviationsMax = 4;
 /** So many periods in a row must be slow. A single stall has many causes, and a lower rate mends few of them. */
 const slowCountMin = 2;
 /** Writes may always be slower by this share, and by this time. No client notices less, and the threads of copies alone cause as much. */
-const toleratedShare = 0.5;
+const toleratedFraction = 0.5;
 const toleratedMs = 20;
 
 export class WriteLatency {
@@ -51,7 +51,7 @@ export class WriteLatency {
     if (writesCount === 0 || nowMs < startMs + periodMs) return;
     this.#period = { startMs: 0, sumMs: 0, writesCount: 0 };
     const meanMs = sumMs / writesCount;
-    const marginMs = Math.max(deviationsMax * this.#deviationMs, toleratedShare * this.#usualMs, toleratedMs);
+    const marginMs = Math.max(deviationsMax * this.#deviationMs, toleratedFraction * this.#usualMs, toleratedMs);
     const hasCopied = this.#hasCopiedSince(startMs - meanMs);
     this.#slowCount = hasCopied && meanMs > this.#usualMs + marginMs ? this.#slowCount + 1 : 0;
     if (this.#slowCount >= slowCountMin) this.#slowedUntilMs = startMs + 2 * periodMs;

@@ -7,7 +7,7 @@ import { type SliceComparison, compareSlices, type Dispute, type ToldDigests } f
 
 const slicesMax = 16;
 /** To read so few partitions as samples at all steps costs less than to ask all members for one more run. */
-const negligibleShare = 1 / 64;
+const negligibleFraction = 1 / 64;
 
 export interface ClosedRange {
   readonly fromMs: number;
@@ -93,7 +93,7 @@ export class Agreement {
 
   #firstRunLength(reach: StepReach): number {
     const { stepsCount, stepMs, beforeMs, afterMs } = reach;
-    const wide = this.#disputes.filter(({ partitions }) => partitions.length > negligibleShare * this.filledCount);
+    const wide = this.#disputes.filter(({ partitions }) => partitions.length > negligibleFraction * this.filledCount);
     const isAffected = (step: number): boolean => {
       const range = rangeOfSteps(reach, step, step + 1);
       return wide.some((dispute) => overlap(dispute, range));

@@ -8,7 +8,7 @@ import type { Disk } from '../../ports/index.ts';
 import { bytesAt, queueDirectory, withFile } from './files.ts';
 import { decodeBatch, encodeBatches, type QueuedBatch, readRecord } from './records.ts';
 
-const diskShareMax = 1 / 20;
+const diskFractionMax = 1 / 20;
 const segmentBytesMax = 16 * mib;
 /** Retention ends its grace period if less than this is free, and less than the data files take. */
 const nearlyFullBytes = gib;
@@ -125,7 +125,7 @@ export class BatchQueue {
   /** `spareBytes`: what the queue may still take of the free space; negative if it should give some back. */
   #room(): { readonly shareBytes: number; readonly marginBytes: number; readonly spareBytes: number } {
     const [totalBytes, freeBytes] = [this.#disk.totalBytes(), this.#disk.freeBytes()];
-    const shareBytes = diskShareMax * totalBytes;
+    const shareBytes = diskFractionMax * totalBytes;
     const marginBytes = Math.min(marginBytesMax, shareBytes / 2);
     const keptFreeBytes = freeBytes < Infinity ? Math.min(nearlyFullBytes, totalBytes - freeBytes) : 0;
     return { shareBytes, marginBytes, spareBytes: freeBytes - keptFreeBytes - marginBytes };

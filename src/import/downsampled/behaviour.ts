@@ -6,13 +6,13 @@ import { counterWindows } from './floats.ts';
 export type Kind = 'counter' | 'gauge';
 
 /** Some counters of kernels step back now and then, so a few dips prove nothing. */
-const dipsShareMin = 1 / 10;
+const dipsFractionMin = 1 / 10;
 /** A counter of what a program does at its start is soon back at its value, so its restart looks like a dip. */
 const dipsCountMin = 5;
 /** A program in a crash loop swings too, but not for most of its history. */
-const swingsShareMin = 1 / 2;
+const swingsFractionMin = 1 / 2;
 /** A gauge that is only ever 0 or 1 "resets" in half of its changes. So does a counter of very rare events. */
-const resetsShareMax = 1 / 4;
+const resetsFractionMax = 1 / 4;
 
 /** Counts the windows in which values have changed, of one series or of several. */
 export class Behaviour {
@@ -52,11 +52,13 @@ export class Behaviour {
     const { changesCount } = this;
     if (changesCount === 0) return undefined;
     if (
-      this.#dipsCount >= Math.max(dipsCountMin, dipsShareMin * changesCount) ||
-      this.#swingsCount > swingsShareMin * changesCount
+      this.#dipsCount >= Math.max(dipsCountMin, dipsFractionMin * changesCount) ||
+      this.#swingsCount > swingsFractionMin * changesCount
     )
       return 'gauge';
     const deepFallsCount = this.#resetsCount + this.#swingsCount;
-    return deepFallsCount <= resetsShareMax * changesCount && this.#dipsCount <= deepFallsCount ? 'counter' : undefined;
+    return deepFallsCount <= resetsFractionMax * changesCount && this.#dipsCount <= deepFallsCount
+      ? 'counter'
+      : undefined;
   }
 }

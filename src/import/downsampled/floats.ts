@@ -3,8 +3,8 @@
 // The counter aggregate has no resets. They follow from: increase = last value − first value + the peaks before resets.
 import { areSameTimes, type FloatAggregates } from './aggregates.ts';
 
-/** Thanos adds up differences, so its counter may be off by this share of its value. */
-const roundingShare = 1e-12;
+/** Thanos adds up differences, so its counter may be off by this fraction of its value. */
+const roundingFraction = 1e-12;
 
 /** What a series did in a window, if it is read as a counter. */
 export interface CounterWindow {
@@ -33,7 +33,7 @@ export function counterWindows(aggregates: FloatAggregates): CounterWindow[] | u
   const total = (w: number): number => (w < 0 ? first : (counter.values[end - length + w] as number));
   const increase = (w: number): number => total(w) - total(w - 1);
   const [minimum, maximum] = [(w: number): number => minima[w] ?? first, (w: number): number => maxima[w] ?? first];
-  const slack = roundingShare * total(length - 1);
+  const slack = roundingFraction * total(length - 1);
   const isNear = (a: number, b: number): boolean => Math.abs(a - b) <= slack;
   // After a fall, the whole value counts as an increase.
   const mostAfterFall = (w: number): number => Math.max(minimum(w), Math.min(maximum(w), increase(w)));

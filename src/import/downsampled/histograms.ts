@@ -8,8 +8,8 @@ import type { Buckets, NativeHistogram } from '../../model/index.ts';
 import { differentTimes, type HistogramAggregates } from './aggregates.ts';
 import type { ImportedHistogram } from '../chunk-samples.ts';
 
-/** Counts may be floats, whose sums are off by this share. */
-const roundingShare = 1e-9;
+/** Counts may be floats, whose sums are off by this fraction. */
+const roundingFraction = 1e-9;
 
 interface Window {
   readonly timeMs: number;
@@ -97,23 +97,23 @@ function livesOf(windows: readonly Window[]): Window[][] {
 }
 
 /**
- * Gives the histogram at a share of the way between two that follow each other. A gauge keeps the average of its window. Undefined for a
+ * Gives the histogram at a fraction of the way between two that follow each other. A gauge keeps the average of its window. Undefined for a
  * counter that was reset between them, or whose buckets have other bounds.
  */
 export function histogramBetween(
   a: NativeHistogram,
   b: NativeHistogram,
-): ((share: number) => NativeHistogram) | undefined {
+): ((fraction: number) => NativeHistogram) | undefined {
   if (b.isGauge) return () => b;
   const isComparable =
     a.schema === b.schema && a.zeroThreshold === b.zeroThreshold && areEqualArrays(a.customBounds, b.customBounds);
   if (!isComparable || a.isGauge || exceeds(a, b)) return undefined;
-  return (share) => ({ ...combined(a, b, (x, y) => x + (y - x) * share), isReset: false });
+  return (fraction) => ({ ...combined(a, b, (x, y) => x + (y - x) * fraction), isReset: false });
 }
 
 /** Whether any bucket of `a` has more than that of `b`. */
 function exceeds(a: NativeHistogram, b: NativeHistogram): boolean {
-  const { zeroCount, positive, negative } = combined(a, b, (x, y) => Number(x > y * (1 + roundingShare)));
+  const { zeroCount, positive, negative } = combined(a, b, (x, y) => Number(x > y * (1 + roundingFraction)));
   return zeroCount + positive.counts.length + negative.counts.length > 0;
 }
 

@@ -9,8 +9,8 @@ export interface WindowTotals {
   readonly maximum: number;
 }
 
-/** Each value of a ramp is off by at most this share of a step. Few digits compress far better than all. */
-const roundingShare = 1 / 100;
+/** Each value of a ramp is off by at most this fraction of a step. Few digits compress far better than all. */
+const roundingFraction = 1 / 100;
 const decimalsMax = 15;
 
 export function gaugeValues({ count, sum, minimum, maximum }: WindowTotals): number[] {
@@ -36,7 +36,7 @@ function ramp(first: number, last: number, length: number): number[] {
   const step = (last - first) / (length - 1);
   let scale = 1;
   const isExact = (value: number): boolean => Math.round(value * scale) / scale === value;
-  const isFineEnough = (): boolean => (isExact(first) && isExact(last)) || scale * step * roundingShare >= 1;
+  const isFineEnough = (): boolean => (isExact(first) && isExact(last)) || scale * step * roundingFraction >= 1;
   for (let decimals = 0; decimals < decimalsMax && !isFineEnough(); decimals++) scale *= 10;
   const values: number[] = [];
   for (let i = 0; i < length - 1; i++)

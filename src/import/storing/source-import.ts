@@ -264,8 +264,8 @@ class SourceImport {
     const all = [...stored, ...blocks].flatMap(({ meta }) => (meta.resolutionMs > 0 ? meta : []));
     if (all.length > 0 && !blocks.some(({ origin }) => origin.isDerived)) return;
     this.#hasSurveyed = all.length > 0;
-    await this.#kinds.survey(source, all, (share) =>
-      listener.onProgress({ share, what: 'telling counters from gauges' }),
+    await this.#kinds.survey(source, all, (fraction) =>
+      listener.onProgress({ fraction, what: 'telling counters from gauges' }),
     );
     listener.onAssumptions(this.#kinds.assumptions);
   }
@@ -347,7 +347,7 @@ class SourceImport {
     const before = this.#totals.samplesCount;
     // Nothing tells in advance how many samples a WAL has.
     const onProgress = (samplesCount: number): void =>
-      listener.onProgress({ share: undefined, samplesCount: before + samplesCount, what: 'the WAL' });
+      listener.onProgress({ fraction: undefined, samplesCount: before + samplesCount, what: 'the WAL' });
     const destination = this.#target && { target: this.#target, horizonMs: this.#horizonMs };
     const imported = await sendStream(destination, this.#order.range, this.#storing.shortfall, (send) =>
       importHead(files, head, { send, onProgress }),
@@ -368,8 +368,8 @@ class SourceImport {
 
   #state(): ProgressState {
     const { readCount, samplesCount } = this.#soFar;
-    const share = this.#workCount > 0 ? Math.min(1, Math.max(readCount, this.#finishedCount) / this.#workCount) : 1;
-    return { share, samplesCount, what: `${this.#totals.blocksCount} of ${this.#tried.size} blocks` };
+    const fraction = this.#workCount > 0 ? Math.min(1, Math.max(readCount, this.#finishedCount) / this.#workCount) : 1;
+    return { fraction, samplesCount, what: `${this.#totals.blocksCount} of ${this.#tried.size} blocks` };
   }
 
   #incompleteText({ directory, reason }: ImportPlan['incomplete'][number]): string {

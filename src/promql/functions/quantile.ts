@@ -201,7 +201,7 @@ function isRoundingError(a: number, b: number): boolean {
   return difference / Math.min(sum, Number.MAX_VALUE) < differenceTolerance;
 }
 
-/** The share of observations between two values. For the buckets, see bucketQuantile. */
+/** The fraction of observations between two values. For the buckets, see bucketQuantile. */
 export function bucketFraction(
   lower: number,
   upper: number,

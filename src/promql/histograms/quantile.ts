@@ -81,7 +81,7 @@ function interpolate({ lower, upper }: Bucket, fraction: number, isCustom: boole
   return -exp2(logUpper + (logLower - logUpper) * (1 - fraction));
 }
 
-/** The share of observations between two values. */
+/** The fraction of observations between two values. */
 export function histogramFraction(lower: number, upper: number, histogram: FloatHistogram): OfObservations {
   if (histogram.count === 0 || Number.isNaN(lower) || Number.isNaN(upper)) return { value: NaN };
   if (lower >= upper) return { value: 0 };

@@ -9,8 +9,8 @@ import { floatRunsOf } from './packed-row.ts';
 import type { KernelSlots, RowKernel } from './row-kernel.ts';
 import { copyValues, gather } from './runs.ts';
 
-/** The results may take this share of a query's memory. Tiles need less if most slots stay empty. */
-const bytesShareMax = 1 / 16;
+/** The results may take this fraction of a query's memory. Tiles need less if most slots stay empty. */
+const bytesFractionMax = 1 / 16;
 
 export class KernelSums implements Accumulator {
   readonly #kernel: RowKernel;
@@ -26,7 +26,7 @@ export class KernelSums implements Accumulator {
   static begin(groupsCount: number, stepsCount: number, evaluation: Evaluation): KernelSums | undefined {
     const kernel = evaluation.kernels?.rows;
     const width = stepsCount + (stepsCount % 2);
-    const isTooLarge = Row.bytes(groupsCount * width) > bytesShareMax * (evaluation.control.bytesMax ?? Infinity);
+    const isTooLarge = Row.bytes(groupsCount * width) > bytesFractionMax * (evaluation.control.bytesMax ?? Infinity);
     if (!kernel || stepsCount > kernel.results.length || isTooLarge) return undefined;
     const slots = kernel.beginSums(groupsCount, width);
     return slots && new KernelSums(kernel, slots, stepsCount, width, evaluation);

@@ -118,8 +118,8 @@ const clusterBytes = 160 * mib;
 /** The node needs at least this much for data, however low the limit is. */
 const spareBytesMin = 96 * mib;
 
-/** A node that scrapes sets this share aside first, and the memory of one more thread. */
-const scrapeShare = 0.2;
+/** A node that scrapes sets this fraction aside first, and the memory of one more thread. */
+const scrapeFraction = 0.2;
 const scrapeWorkerBytes = 32 * mib;
 
 /** Shares of the remaining memory. They add up to less than 1, which covers estimates that are too low. */
@@ -142,12 +142,12 @@ const shares = {
 
 /** Above this, most other parts have their full size, and memory is there for series. */
 const largeBytes = 16 * gib;
-const largeShares = { head: 0.3, queries: 0.2, pieceHelpers: 0.005 };
+const largeFractions = { head: 0.3, queries: 0.2, pieceHelpers: 0.005 };
 
 /** The rest is for code, for a result that has just arrived, and for a report. */
-const rulesShareOfHeap = 0.75;
+const rulesFractionOfHeap = 0.75;
 /** The rest is for code, for a list that is being parsed, and for the series of a target that get stale markers. */
-const discoveryShareOfHeap = 0.6;
+const discoveryFractionOfHeap = 0.6;
 
 const processorsPerLaneThread = 4;
 
@@ -188,18 +188,18 @@ const queryWorkersMax = 16;
 const queryWorkerBytesMin = 96 * mib;
 
 /** The rest of the memory for queries is for the caches and the sums of their workers. */
-const budgetShareOfQueries = 0.7;
+const budgetFractionOfQueries = 0.7;
 /** Of that rest. */
-const sumsShare = 0.1;
+const sumsFraction = 0.1;
 /** Enough for a thousand groups at a thousand steps. */
 const sumsBytesMax = 17 * mib;
 /** Up to this size, the budget does not pay for the caches. A small node could otherwise not spare the reserves. */
 const smallBudgetBytes = 192 * mib;
-const budgetShares = { query: 0.7, rules: 0.1, reads: 0.1, small: 0.05 };
+const budgetFractions = { query: 0.7, rules: 0.1, reads: 0.1, small: 0.05 };
 /** The part of `clusterBytes` that adds to the reserve for other members' reads. */
 const clusterReadsBytes = 32 * mib;
 /** The rest of a heap is for code, for caches, and for what a query does not count. */
-const heapShares = { query: 0.6, thread: 0.75 };
+const heapFractions = { query: 0.6, thread: 0.75 };
 /**
  * The limit of a query worker's heap is so much higher than the heap that is planned for. V8 ends a thread at its limit, with all its
  * queries, and the budget counts only estimates. The room costs memory only if these are too low.
@@ -219,30 +219,30 @@ function planQueries(
   // compactor need processors, too.
   const wantedWorkers = Math.max(2, Math.min(queryWorkersMax, processorsCount - 2));
   const workersMax = Math.max(1, Math.min(wantedWorkers, Math.floor(queriesBytes / queryWorkerBytesMin)));
-  const usualCount = Math.floor((budgetShareOfQueries * queriesBytes) / usualQueryBytes);
-  const budgetBytes = Math.max(budgetShareOfQueries * queriesBytes, Math.min(queriesBytes, smallBudgetBytes));
+  const usualCount = Math.floor((budgetFractionOfQueries * queriesBytes) / usualQueryBytes);
+  const budgetBytes = Math.max(budgetFractionOfQueries * queriesBytes, Math.min(queriesBytes, smallBudgetBytes));
   const part = (share: number): number => Math.floor(share * budgetBytes);
-  const oneBytesMax = Math.floor(heapShares.query * heapBytes);
-  const ofWorkersBytes = (1 - budgetShareOfQueries) * queriesBytes;
+  const oneBytesMax = Math.floor(heapFractions.query * heapBytes);
+  const ofWorkersBytes = (1 - budgetFractionOfQueries) * queriesBytes;
   // The replica worker adds up fragments.
   const summingCount = workersMax + Number(isClustered);
   return {
     queryWorkersMax: workersMax,
     queriesActiveMax: Math.max(workersMax, Math.min(queriesActiveMax, usualCount)),
     // The data about series take about half as much again as the blocks of parts.
-    queryCacheBytesMax: Math.floor(Math.min(256 * mib, ((1 - sumsShare) * ofWorkersBytes) / workersMax / 1.5)),
-    querySumsBytesMax: Math.floor(Math.min(sumsBytesMax, (sumsShare * ofWorkersBytes) / summingCount)),
+    queryCacheBytesMax: Math.floor(Math.min(256 * mib, ((1 - sumsFraction) * ofWorkersBytes) / workersMax / 1.5)),
+    querySumsBytesMax: Math.floor(Math.min(sumsBytesMax, (sumsFraction * ofWorkersBytes) / summingCount)),
     queryBudget: {
       bytesMax: part(1) + (isClustered ? clusterReadsBytes : 0),
       reservedBytes: {
-        client: part(budgetShares.small),
-        rule: part(budgetShares.rules),
-        read: isClustered ? part(budgetShares.reads) + clusterReadsBytes : 0,
+        client: part(budgetFractions.small),
+        rule: part(budgetFractions.rules),
+        read: isClustered ? part(budgetFractions.reads) + clusterReadsBytes : 0,
       },
-      forSmallBytes: part(budgetShares.small),
-      queryBytesMax: Math.min(oneBytesMax, part(budgetShares.query)),
-      answerBytesMax: Math.min(oneBytesMax, part(budgetShares.query) + clusterReadsBytes),
-      threadBytesMax: heapShares.thread * heapBytes,
+      forSmallBytes: part(budgetFractions.small),
+      queryBytesMax: Math.min(oneBytesMax, part(budgetFractions.query)),
+      answerBytesMax: Math.min(oneBytesMax, part(budgetFractions.query) + clusterReadsBytes),
+      threadBytesMax: heapFractions.thread * heapBytes,
       shareBytesMax: part(1 / workersMax),
     },
   };
@@ -316,12 +316,12 @@ export function planMemory(
   isScraping = false,
 ): MemoryPlan {
   const dataBytes = Math.max(spareBytesMin, memoryBytes - fixedBytes - (isClustered ? clusterBytes : 0));
-  const scrapeBytesMax = isScraping ? Math.floor(Math.min(8 * gib, scrapeShare * dataBytes)) : 0;
+  const scrapeBytesMax = isScraping ? Math.floor(Math.min(8 * gib, scrapeFraction * dataBytes)) : 0;
   const spareBytes = Math.max(spareBytesMin, dataBytes - scrapeBytesMax - (isScraping ? scrapeWorkerBytes : 0));
   const part = (share: number, bytesMax: number): number => Math.floor(Math.min(bytesMax, share * spareBytes));
   const aboveBytes = Math.max(0, spareBytes - largeBytes);
-  const growing = (name: keyof typeof largeShares): number =>
-    shares[name] * (spareBytes - aboveBytes) + largeShares[name] * aboveBytes;
+  const growing = (name: keyof typeof largeFractions): number =>
+    shares[name] * (spareBytes - aboveBytes) + largeFractions[name] * aboveBytes;
   const lanes = planLanes(growing('head'), processorsCount, lanesCount);
   // V8 counts a thread's buffers and unshared kernels too, touched or not. Above twice the limit, it collects garbage without a pause.
   const heap = (old: number, young: number, outsideBytes = 0): HeapLimits => ({
@@ -348,9 +348,9 @@ export function planMemory(
     ...writers,
     ...pieces,
     ...planQueries(growing('queries'), queryHeapMb * mib, processorsCount, isClustered),
-    rulesBytesMax: rulesShareOfHeap * rules.maxOldGenerationSizeMb * mib,
+    rulesBytesMax: rulesFractionOfHeap * rules.maxOldGenerationSizeMb * mib,
     scrapeBytesMax,
-    discoveryBytesMax: discoveryShareOfHeap * scrape.maxOldGenerationSizeMb * mib,
+    discoveryBytesMax: discoveryFractionOfHeap * scrape.maxOldGenerationSizeMb * mib,
     forwardBytesMax: part(shares.forward, 2 * gib),
     forwardPushedBytesMax: part(shares.forwardPushed, 256 * mib),
     forwardWaitingBytesMax: part(shares.forwardWaiting, 256 * mib),

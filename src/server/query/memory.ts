@@ -14,10 +14,10 @@ import type { BudgetHandlers, BudgetListener } from './protocol.ts';
 
 /** The garbage of a query up to this size dies in the young generation, so it is not counted. */
 const smallBytesMax = 4 * mib;
-/** A collection takes tens of milliseconds. It must free this share of the budget, unless a query waits. */
-const garbageShareMin = 1 / 32;
+/** A collection takes tens of milliseconds. It must free this fraction of the budget, unless a query waits. */
+const garbageFractionMin = 1 / 32;
 /** If less of the budget is free after a query, all threads collect. Otherwise an idle thread would keep its garbage. */
-const freeShareMin = 1 / 4;
+const freeFractionMin = 1 / 4;
 
 /** One query or read. */
 interface Holder {
@@ -84,7 +84,7 @@ export class QueryMemory {
     this.add(holder, -bytes);
     holder.isReleased = true;
     this.#ledger.set(use, this.#heldBytes[use] + this.#garbageBytes[use]);
-    if (isLarge && this.#ledger.freeBytes(use) < freeShareMin * this.plan.bytesMax)
+    if (isLarge && this.#ledger.freeBytes(use) < freeFractionMin * this.plan.bytesMax)
       this.#main.notify('runsShort', undefined);
   }
 
@@ -117,7 +117,7 @@ export class QueryMemory {
   }
 
   #collectIfWorthwhile(): boolean {
-    const isWorthwhile = sumOf(this.#garbageBytes) >= garbageShareMin * this.plan.bytesMax;
+    const isWorthwhile = sumOf(this.#garbageBytes) >= garbageFractionMin * this.plan.bytesMax;
     if (isWorthwhile) this.#collect(false);
     return isWorthwhile;
   }

@@ -58,7 +58,7 @@ test('a store without new samples does not fill', () => {
 });
 
 test('with a bucket, only the newest days and what moved parts keep need room', () => {
-  const moving = { afterMs: 8 * dayMs, keptShare: 0.25 };
+  const moving = { afterMs: 8 * dayMs, keptFraction: 0.25 };
   // 40 days stay whole. They take 30 GiB more, of which three quarters are values. The other 77.5 GiB last at 0.25 GiB a day.
   assert.equal(inDays(forecastDisk({ ...input, freeBytes: 100 * gib, moving })), 310);
   assert.equal(inDays(forecastDisk({ ...input, moving })), 20, 'full before the first part moves');

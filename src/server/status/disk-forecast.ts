@@ -11,8 +11,8 @@ export interface ForecastInput {
   readonly keptMs: number | undefined;
   /** Bytes that fit until the limit by size removes the oldest samples. Undefined: there is no such limit. */
   readonly sizeLeftBytes: number | undefined;
-  /** Given if old parts move to a bucket. `keptShare` of them stays. */
-  readonly moving?: { readonly afterMs: number; readonly keptShare: number } | undefined;
+  /** Given if old parts move to a bucket. `keptFraction` of them stays. */
+  readonly moving?: { readonly afterMs: number; readonly keptFraction: number } | undefined;
 }
 
 /** Bytes that the last day added, by the time of its samples. */
@@ -67,9 +67,9 @@ function whenUsedUp(input: ForecastInput, roomBytes: number, dailyBytes: number)
   const { nowMs, windows, keptMs = Infinity, moving } = input;
   const wholeBytes = windows.reduce((sum, { sizeBytes, bucketBytes }) => sum + (bucketBytes > 0 ? 0 : sizeBytes), 0);
   const wholeBytesMax = (dailyBytes * ((moving?.afterMs ?? 0) + movedWindowMs)) / dayMs;
-  const asideBytes = (wholeBytesMax - wholeBytes) * (1 - (moving?.keptShare ?? 1));
+  const asideBytes = (wholeBytesMax - wholeBytes) * (1 - (moving?.keptFraction ?? 1));
   const doMovesHelp = moving !== undefined && moving.afterMs + movedWindowMs < keptMs && asideBytes <= roomBytes;
-  const share = doMovesHelp ? moving.keptShare : 1;
+  const share = doMovesHelp ? moving.keptFraction : 1;
   const removals = windows
     .map(({ maxTimeMs, sizeBytes, bucketBytes }) => ({
       atMs: maxTimeMs + keptMs,

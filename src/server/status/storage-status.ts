@@ -63,7 +63,7 @@ export function storageStatusPage(sources: StorageSources): StorageStatusPage {
       freeBytes: status.diskFreeBytes,
       keptMs: keptMs === undefined ? undefined : keptMs + restMs,
       sizeLeftBytes: sizeBytes === undefined || isMember ? undefined : sizeBytes - status.partsBytes,
-      moving: bucket?.afterMs ? { afterMs: bucket.afterMs, keptShare: keptShareOf(bucket) } : undefined,
+      moving: bucket?.afterMs ? { afterMs: bucket.afterMs, keptFraction: keptFractionOf(bucket) } : undefined,
     }),
     work: work ?? null,
     backups: sources.backups ?? null,
@@ -74,6 +74,6 @@ export function storageStatusPage(sources: StorageSources): StorageStatusPage {
 }
 
 /** Until a part has moved, a usual share is assumed. */
-function keptShareOf({ keptBytes, partsBytes }: ShownBucket): number {
+function keptFractionOf({ keptBytes, partsBytes }: ShownBucket): number {
   return partsBytes > 0 ? Math.min(1, keptBytes / partsBytes) : 0.25;
 }

@@ -6,10 +6,10 @@ import { encodeSelectors, type SelectorsSize } from '../../storage/index.ts';
 
 /** Each has room for the largest delete. */
 const pendingMax: SelectorsSize = { bytes: 16 * mib, regexSize: 2 * selectorLimits.keptRegexSize };
-/** A delete below this share of both is not checked. The compactor bounds the number of those. */
-const smallShare = 1 / 500;
+/** A delete below this fraction of both is not checked. The compactor bounds the number of those. */
+const smallFraction = 1 / 500;
 
-const shareOf = (sizes: readonly SelectorsSize[]): number =>
+const fractionOf = (sizes: readonly SelectorsSize[]): number =>
   Math.max(
     ...(['bytes', 'regexSize'] as const).map(
       (kind) => sizes.reduce((sum, size) => sum + size[kind], 0) / pendingMax[kind],
@@ -28,11 +28,11 @@ export class DeleteRoom {
   /** Throws DELETE_TOO_MANY instead of calling `remove`. */
   async admit(selectors: readonly (readonly Matcher[])[], remove: () => Promise<void>): Promise<void> {
     const size = { bytes: encodeSelectors(selectors).length, regexSize: regexSizeIn(selectors) };
-    if (shareOf([size]) < smallShare) return remove();
+    if (fractionOf([size]) < smallFraction) return remove();
     const earlier = [...this.#underWay];
     this.#underWay.add(size);
     try {
-      if (shareOf([await this.#pendingSize(), ...earlier, size]) <= 1) return await remove();
+      if (fractionOf([await this.#pendingSize(), ...earlier, size]) <= 1) return await remove();
     } finally {
       this.#underWay.delete(size);
     }

@@ -18,7 +18,7 @@ const askedDaysMin = 30;
 
 export interface UsageServiceOptions extends RecordFileOptions, RecordExchangeOptions {
   /** What only other parts of the node know. */
-  facts(): Promise<Pick<ReportOrder, 'areTenantsOn' | 'isScraping' | 'ownNames' | 'ownedShare'>>;
+  facts(): Promise<Pick<ReportOrder, 'areTenantsOn' | 'isScraping' | 'ownNames' | 'ownedFraction'>>;
   /** What the loaded rules read, by tenant. */
   ruleSelectors(): Promise<ReadonlyMap<string, readonly PlainSelector[]>>;
   report(order: ReportOrder): Promise<UsagePage>;

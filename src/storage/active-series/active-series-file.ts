@@ -10,8 +10,8 @@ import { stateFiles } from '../state/state-names.ts';
 import type { ActiveSeries } from './active-series.ts';
 
 const lookMs = 5 * secondMs;
-/** The file is saved every second round, and when this share of the series is not in it. */
-const unsavedShareMax = 0.02;
+/** The file is saved every second round, and when this fraction of the series is not in it. */
+const unsavedFractionMax = 0.02;
 const roundsPerSave = 2;
 
 type Ports = Pick<StoragePorts, 'disk' | 'clock' | 'log'>;
@@ -54,7 +54,9 @@ export class ActiveSeriesFile {
 
   get #isDue(): boolean {
     const { addedCount, round, size } = this.#series.progress;
-    return addedCount - this.#saved.addedCount > unsavedShareMax * size || round - this.#saved.round >= roundsPerSave;
+    return (
+      addedCount - this.#saved.addedCount > unsavedFractionMax * size || round - this.#saved.round >= roundsPerSave
+    );
   }
 
   /** Without limits, it removes the file: nothing would keep it up to date. */

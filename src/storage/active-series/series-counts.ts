@@ -14,8 +14,8 @@ import { ageMax, metricIdMax, partitionOfKey, ActiveTable } from './active-table
 export const roundMs = 5 * minuteMs;
 const roundsPerHour = 12;
 const usualKeptRounds = 6 * roundsPerHour;
-/** A metric that was refused more than this share of its usual count is a flood, and has no such count. */
-const usualRefusedShareMax = 0.2;
+/** A metric that was refused more than this fraction of its usual count is a flood, and has no such count. */
+const usualRefusedFractionMax = 0.2;
 /** Refused series are remembered for half an hour, so that one counts once and not at each scrape. A flood has more than fit. */
 const refusedKeysMax = { ofMetric: 4096, ofAll: 65_536 };
 /** Memory of a tenant or a metric without its name. */
@@ -237,7 +237,7 @@ export class SeriesCounts {
     const isOld = this.round - metric.usualSinceRound > usualKeptRounds;
     if (metric.ownCount >= metric.ownUsualCount || isOld)
       [metric.ownUsualCount, metric.usualSinceRound] = [metric.ownCount, this.round];
-    if (metric.wantedCount > usualRefusedShareMax * metric.ownUsualCount * this.scale) metric.ownUsualCount = 0;
+    if (metric.wantedCount > usualRefusedFractionMax * metric.ownUsualCount * this.scale) metric.ownUsualCount = 0;
   }
 
   #recount(): void {

@@ -36,8 +36,8 @@ export interface SeriesReport {
 export interface SeriesTotals {
   readonly activeCount: number;
   readonly floodsCount: number;
-  /** The highest share of its limit that a tenant or a metric uses. */
-  readonly limitShareMax: number;
+  /** The highest fraction of its limit that a tenant or a metric uses. */
+  readonly limitFractionMax: number;
   readonly refusedTotal: number;
 }
 
@@ -97,14 +97,14 @@ function keepIfHigh(highest: MetricCount[], metric: MetricCount, by: 'ownCount' 
 }
 
 export function totalsOf({ counts, rules }: AdmissionContext, refusedTotal: number): SeriesTotals {
-  const totals = { activeCount: 0, floodsCount: 0, limitShareMax: 0, refusedTotal };
+  const totals = { activeCount: 0, floodsCount: 0, limitFractionMax: 0, refusedTotal };
   for (const tenant of counts.tenants.values()) {
     const ofTenant = counts.activeCountOf(tenant);
     totals.activeCount += ofTenant + counts.activeCountOf({ ownCount: tenant.ownOfRulesCount });
-    totals.limitShareMax = Math.max(totals.limitShareMax, ofTenant / rules.limitOfTenant(tenant.name));
+    totals.limitFractionMax = Math.max(totals.limitFractionMax, ofTenant / rules.limitOfTenant(tenant.name));
     for (const metric of tenant.metrics.values()) {
       const activeCount = counts.activeCountOf(metric);
-      totals.limitShareMax = Math.max(totals.limitShareMax, activeCount / rules.limitOfMetric(metric));
+      totals.limitFractionMax = Math.max(totals.limitFractionMax, activeCount / rules.limitOfMetric(metric));
       if (isFlood({ activeCount, gainedCount: metric.gainedCount })) totals.floodsCount++;
     }
   }

@@ -8,8 +8,8 @@ import type { SeriesName } from './series-name.ts';
 
 /** At this multiple of a tenant's limit, all its metrics are closed. */
 const allClosedFactor = 1.2;
-/** If no metric floods, the fastest is taken to have grown by this share of the limit, so that small metrics stay open. */
-const pressureShareMin = 0.05;
+/** If no metric floods, the fastest is taken to have grown by this fraction of the limit, so that small metrics stay open. */
+const pressureFractionMin = 0.05;
 
 /** The series of alerts may be this multiple of a tenant's limit, beside it. An alert has three, and a fourth when it begins to fire. */
 const ofAlertsFactor = 4;
@@ -85,8 +85,8 @@ export class SeriesRules {
     const ownCount = tenant.ownCount + (metric.isOfRules ? tenant.ownOfRulesCount : 0);
     if (scaled(ownCount + keptCount) < limit) return undefined;
     const activeCount = Math.max(limit, scaled(ownCount));
-    const fastestShare = Math.min(1, Math.max(pressureShareMin, tenant.pressureMax / limit));
-    return metric.pressure >= fastestShare * (allClosedFactor * limit - activeCount) ? 'tenant' : undefined;
+    const fastestFraction = Math.min(1, Math.max(pressureFractionMin, tenant.pressureMax / limit));
+    return metric.pressure >= fastestFraction * (allClosedFactor * limit - activeCount) ? 'tenant' : undefined;
   }
 
   limitOfAlerts(tenant: string): number {

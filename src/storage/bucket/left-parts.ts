@@ -4,7 +4,7 @@
 // The choice is a guess. The takeover proves it by the digests of the parts.
 import { hasCode } from '../../base/index.ts';
 import { getIfThere, type StoredObject } from '../../ports/index.ts';
-import { changedShareMin, sizeOf } from '../compact/plan.ts';
+import { changedFractionMin, sizeOf } from '../compact/plan.ts';
 import { labelRangeOf, parseMeta, type PartMeta, rangesOverlap } from '../part/index.ts';
 import { type BucketPort, cutsOf, objectKey, objectsOfKey, storeOf, storePrefix } from './layout.ts';
 import { readRegistrations, type StoreRegistration } from './registration.ts';
@@ -76,8 +76,8 @@ export function currentParts(parts: readonly LeftPart[]): LeftPart[] {
   const current: LeftPart[] = [];
   for (const part of parts.toSorted((a, b) => b.writtenMs - a.writtenMs)) {
     const newerBytes = sizeOf(current.filter(({ meta }) => mayShareSamples(meta, part.meta)));
-    const isSmall = part.sizeBytes < changedShareMin * largestBytes;
-    if (isSmall || newerBytes < changedShareMin * part.sizeBytes) current.push(part);
+    const isSmall = part.sizeBytes < changedFractionMin * largestBytes;
+    if (isSmall || newerBytes < changedFractionMin * part.sizeBytes) current.push(part);
   }
   return current;
 }

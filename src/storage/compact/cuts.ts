@@ -25,9 +25,9 @@ export interface SeriesProbe extends Load {
 /** An input that fills one range gets this many probes. */
 const probesPerRange = 64;
 /** A new range stays below the limits by more than the error of the estimate, or the next merge would split it again. */
-const splitShareMax = 0.95;
-/** Neighbouring ranges are joined if together they take no more than this share of the limits. */
-const joinedShareMax = 0.5;
+const splitFractionMax = 0.95;
+/** Neighbouring ranges are joined if together they take no more than this fraction of the limits. */
+const joinedFractionMax = 0.5;
 
 /** Probes of the result of merging these parts, in label order. None if it is too small for a cut. Throws PART_CORRUPT. */
 export function* probeParts(parts: readonly Part[], limits: RangeLimits): Steps<SeriesProbe[]> {
@@ -35,14 +35,14 @@ export function* probeParts(parts: readonly Part[], limits: RangeLimits): Steps<
     series: meta.seriesCount / limits.rangeSeriesMax,
     bytes: sizeBytes / limits.rangeBytesMax,
   });
-  if (shareOf(parts.map(loadOf)) <= joinedShareMax) return [];
+  if (fractionOf(parts.map(loadOf)) <= joinedFractionMax) return [];
   const probes: SeriesProbe[] = [];
   // Most series are then found in the first part that is asked.
   const sorted = parts.toSorted((a, b) => b.meta.seriesCount - a.meta.seriesCount);
   for (const [index, part] of sorted.entries()) {
     const { seriesCount } = part.meta;
     const load = loadOf(part);
-    const count = Math.min(seriesCount, Math.ceil(probesPerRange * shareOf([load])));
+    const count = Math.min(seriesCount, Math.ceil(probesPerRange * fractionOf([load])));
     // Inputs with the same series are probed at different ones.
     for (let at = (index + 0.5) / sorted.length; at < count; at++) {
       const labelBytes = part.labelBytes(Math.floor((at * seriesCount) / count));
@@ -66,7 +66,7 @@ export function chooseCuts(probes: readonly SeriesProbe[], offered: readonly Uin
       next.push(probe);
     }
     const after = offered[index - 1];
-    if (after && shareOf([...range, ...next]) > joinedShareMax) {
+    if (after && fractionOf([...range, ...next]) > joinedFractionMax) {
       cuts.push(...split(range), after);
       range = next;
     } else range = [...range, ...next];
@@ -79,7 +79,7 @@ export function chooseCuts(probes: readonly SeriesProbe[], offered: readonly Uin
 function split(probes: readonly SeriesProbe[]): Uint8Array[] {
   const total = sumOf(probes);
   const by = total.series >= total.bytes ? 'series' : 'bytes';
-  const count = total[by] > 1 ? Math.ceil(total[by] / splitShareMax) : 1;
+  const count = total[by] > 1 ? Math.ceil(total[by] / splitFractionMax) : 1;
   const cuts: Uint8Array[] = [];
   let passed = 0;
   for (const [index, probe] of probes.entries()) {
@@ -106,7 +106,7 @@ function sumOf(loads: readonly Load[]): Load {
   });
 }
 
-function shareOf(loads: readonly Load[]): number {
+function fractionOf(loads: readonly Load[]): number {
   const { series, bytes } = sumOf(loads);
   return Math.max(series, bytes);
 }

@@ -60,8 +60,8 @@ const compressionLevels = [1, 6, 6, 6];
 
 export const compressionLevelOf = (level: number): number => compressionLevels[level] ?? 6;
 
-/** A flush gets the memory for indexes that a paused merge leaves, but at least this share, so that its parts are not tiny. */
-const indexShareMin = 0.25;
+/** A flush gets the memory for indexes that a paused merge leaves, but at least this fraction, so that its parts are not tiny. */
+const indexFractionMin = 0.25;
 const progressIntervalMs = secondMs;
 /** So many series may always be left out of a flush. More than that, only if they are at most half of all. */
 const fewSeriesCount = 16;
@@ -207,7 +207,7 @@ export class PartJobs {
   #freeIndexBytes(): number {
     const { partIndexBytesMax } = this.#options.memory;
     const usedBytes = [...this.#writers].reduce((sum, writer) => sum + writer.indexMemoryBytes, 0);
-    return Math.max(partIndexBytesMax - usedBytes, indexShareMin * partIndexBytesMax);
+    return Math.max(partIndexBytesMax - usedBytes, indexFractionMin * partIndexBytesMax);
   }
 
   /** The same source, which tells the progress. */

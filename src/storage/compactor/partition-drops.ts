@@ -24,8 +24,8 @@ export class PartitionDrops {
     this.#state = state;
   }
 
-  /** The share of a part's samples that drops hide. Unless `eager`, it may take some calls until this is known. */
-  hiddenShare(entry: PartEntry, eager: boolean): number {
+  /** The fraction of a part's samples that drops hide. Unless `eager`, it may take some calls until this is known. */
+  hiddenFraction(entry: PartEntry, eager: boolean): number {
     const { drops } = this.#state;
     const pending = new DropIndex(drops.values(), entry.tombstoneSeq);
     if (pending.isEmpty) return 0;
@@ -38,11 +38,11 @@ export class PartitionDrops {
       known = { seq, samplesCount: dropped.reduce((sum, { count }) => sum + count, 0) };
       this.#hiddenCounts.set(entry.id, known);
     }
-    return this.knownShare(entry);
+    return this.knownFraction(entry);
   }
 
-  /** What `hiddenShare` has found so far. It reads nothing. */
-  knownShare(entry: PartEntry): number {
+  /** What `hiddenFraction` has found so far. It reads nothing. */
+  knownFraction(entry: PartEntry): number {
     return (this.#hiddenCounts.get(entry.id)?.samplesCount ?? 0) / entry.samplesCount;
   }
 

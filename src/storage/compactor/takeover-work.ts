@@ -62,8 +62,8 @@ interface Fetched extends ClaimedWindow {
 /** Between the numbers of pieces and those of moves, whose directories have the same form. */
 const jobId = 700_000_000_000;
 const cacheBytes = 32 * mib;
-/** The files may use this share of the free space, because the WAL needs room too. */
-const freeShareMax = 0.8;
+/** The files may use this fraction of the free space, because the WAL needs room too. */
+const freeFractionMax = 0.8;
 
 const samplesOf = (parts: readonly { readonly samplesCount: number }[]): number =>
   parts.reduce((sum, { samplesCount }) => sum + samplesCount, 0);
@@ -140,7 +140,7 @@ export class TakeoverWork implements TakeoverStore {
     );
     const tombstoneSeq = await pieces.tombstoneSeq(deleteIds);
     const localBytes = window.parts.reduce((sum, { meta }) => sum + meta.indexBytes + meta.timestampsBytes, 0);
-    if (localBytes > freeShareMax * disk.freeBytes())
+    if (localBytes > freeFractionMax * disk.freeBytes())
       throw new TimbalaError('DISK_FULL', `the disk has no room for the ${localBytes} bytes that a window keeps on it`);
     const fetching = { disk, kernel, bucket: this.#bucket, run: this.#run, goOn: async () => this.#demandRunning() };
     const directories: string[] = [];

@@ -8,8 +8,8 @@ import type { RefSet } from '../../wasm/index.ts';
 /** To test one series costs as much as to read so many postings. */
 const postingsPerTest = 32;
 const entryBytes = 256;
-/** A selector with more series than this share of the cache would displace too many others. */
-const entryShareMax = 1 / 4;
+/** A selector with more series than this fraction of the cache would displace too many others. */
+const entryFractionMax = 1 / 4;
 
 /** The series that a selector matches among the first `seriesCount` of the head, ascending. */
 interface Matches {
@@ -43,7 +43,7 @@ export class HeadMatches {
       return set.addRefs(refs);
     }
     search();
-    if (Uint32Array.BYTES_PER_ELEMENT * set.count() > entryShareMax * this.#known.maxSize) this.#known.delete(key);
+    if (Uint32Array.BYTES_PER_ELEMENT * set.count() > entryFractionMax * this.#known.maxSize) this.#known.delete(key);
     else this.#known.set(key, { seriesCount, refs: set.refs() });
   }
 

@@ -111,7 +111,7 @@ test('with slots, only series with samples in one of them are selected', () => {
   assert.deepEqual(Array.from(index.select([], { slots })), [0, 70]);
   assert.deepEqual(Array.from(index.select([], { slots: [slots[1] as number] })), [70]);
   assert.deepEqual(index.labelValues('i', [], { slots: [slots[1] as number] }), ['70']);
-  assert.equal(head.deadSeriesShare(), 0.98);
+  assert.equal(head.deadSeriesFraction(), 0.98);
 });
 
 test('a repeated list or column of label values decodes none again, unless the list would displace the cache', (t) => {

@@ -20,8 +20,8 @@ const usualNames = [
 const triedCount = 8;
 /** So many series that share the two rarest labels of a tried one are compared with each other. */
 const comparedMax = 500;
-/** It looks again when a number of series has changed by this share. */
-const changeShare = 1 / 8;
+/** It looks again when a number of series has changed by this fraction. */
+const changeFraction = 1 / 8;
 
 const encoder = new TextEncoder();
 
@@ -51,7 +51,10 @@ export class PairSigns {
         this.#sum((lane) => pairsOfName(lane, name).reduce((sum, pair) => sum + lane.pairSeriesCount(pair), 0)),
       ];
       let look = this.#looks.get(name);
-      if (!look || look.counts.some((before, i) => Math.abs((counts[i] as number) - before) > changeShare * before)) {
+      if (
+        !look ||
+        look.counts.some((before, i) => Math.abs((counts[i] as number) - before) > changeFraction * before)
+      ) {
         look = { counts, hasPairs: this.#hasPairs(name, slots) };
         this.#looks.set(name, look);
       }

@@ -78,8 +78,8 @@ const samplesBytesUsual = 32 * mib;
 
 /** Keys must be exact numbers, which allows for this many serials with 2³² blocks each. */
 const serialsMax = 2 ** 21;
-/** What holders may keep when no read is under way, as a share of the cache's limit. */
-const heldShare = 1 / 12;
+/** What holders may keep when no read is under way, as a fraction of the cache's limit. */
+const heldFraction = 1 / 12;
 
 const recentBits = 10;
 
@@ -157,7 +157,7 @@ export class PartCaches {
     const samplesBytesMax = Math.ceil(Math.min(samplesBytesUsual, bytesMax / 2));
     this.samples = new BlockCache(samplesBytesMax);
     this.#blocks = new BlockCache(bytesMax - samplesBytesMax);
-    this.#heldBytesMax = heldShare * bytesMax;
+    this.#heldBytesMax = heldFraction * bytesMax;
     this.#openFilesMax = options.openFilesMax ?? 256;
     this.onCorrupt = options.onCorrupt ?? (() => undefined);
     this.remote = options.remote;

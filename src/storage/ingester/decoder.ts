@@ -6,7 +6,7 @@
 import { storedTenant } from '../../model/index.ts';
 import { discard } from '../../base/index.ts';
 import { type MetricMetadata, type WireBatch, WireKernel } from '../../wasm/index.ts';
-import type { BusyShare } from './busy-share.ts';
+import type { BusyFraction } from './busy-fraction.ts';
 import type { SentRequest } from './front.ts';
 import { type Front, FrontPool } from './front-pool.ts';
 import type { IngesterOptions } from './ingester-options.ts';
@@ -42,7 +42,7 @@ export class Decoder {
   /** `keepMetadata` gets the metadata of each decoded request, even if it is refused: the same are handed out only once a minute. */
   constructor(
     { modules, random, clock, log, limits, fronts }: Omit<IngesterOptions, 'disk' | 'compactor' | 'onFatal'>,
-    load: Pick<BusyShare, 'share'>,
+    load: Pick<BusyFraction, 'share'>,
     keepMetadata: (entries: readonly MetricMetadata[], tenant: string) => void,
   ) {
     const wire = new WireKernel(modules.wire, random, limits?.wire);

@@ -3,7 +3,7 @@
 import { errorMessage, kib, minuteMs, reportIfBug, RpcPeer, secondMs } from '../../base/index.ts';
 import type { Clock, Log, Timer, WorkerHandle } from '../../ports/index.ts';
 import type { WireKernel } from '../../wasm/index.ts';
-import type { BusyShare } from './busy-share.ts';
+import type { BusyFraction } from './busy-fraction.ts';
 import type { FrontHandlers, SentRequest } from './front.ts';
 
 export interface FrontOptions {
@@ -11,14 +11,14 @@ export interface FrontOptions {
   /** Starts a thread that calls `serveFront`. */
   readonly spawn: () => WorkerHandle;
   /** Only tests change these two. */
-  readonly startShareMin?: number;
+  readonly startFractionMin?: number;
   readonly bodyBytesMin?: number;
 }
 
 /** What this needs of its ingester. */
 interface FrontsHost {
   readonly wire: WireKernel;
-  readonly load: Pick<BusyShare, 'share'>;
+  readonly load: Pick<BusyFraction, 'share'>;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -34,12 +34,12 @@ export interface Front {
 }
 
 const defaultLimits = {
-  startShareMin: 0.5,
+  startFractionMin: 0.5,
   /** A shorter body, of about a hundred samples, is decoded in no more time than two messages take. */
   bodyBytesMin: 4 * kib,
 };
-/** Fronts stay if together they reach this share of one thread's time, at least once in `idleMsMax`. */
-const keepShareMin = 0.1;
+/** Fronts stay if together they reach this fraction of one thread's time, at least once in `idleMsMax`. */
+const keepFractionMin = 0.1;
 const idleMsMax = 10 * minuteMs;
 /** A front that has died is not replaced earlier. */
 const restartMs = 10 * secondMs;
@@ -67,8 +67,8 @@ export class FrontPool {
 
   /** Call for each request that is worth a front. */
   startIfBusy(): void {
-    const { count, startShareMin, load, clock, log } = this.#options;
-    if (load.share < startShareMin) return;
+    const { count, startFractionMin, load, clock, log } = this.#options;
+    if (load.share < startFractionMin) return;
     this.#wereNeeded = true;
     if (this.#fronts.size === count || clock.monotonicMs() < this.#startAfterMs) return;
     log.info('fronts-started', { count: count - this.#fronts.size });
@@ -93,7 +93,7 @@ export class FrontPool {
     try {
       const news = front.news.splice(0);
       const [batch, share] = await front.peer.call('decode', [body, minMs, maxMs, version, tenant, news]);
-      this.#wereNeeded ||= share * this.#fronts.size >= keepShareMin;
+      this.#wereNeeded ||= share * this.#fronts.size >= keepFractionMin;
       return batch;
     } catch (error) {
       reportIfBug(error);

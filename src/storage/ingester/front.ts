@@ -5,7 +5,7 @@ import { storedTenant } from '../../model/index.ts';
 import { present, reportIfBug, RpcPeer, type Served, Transferred } from '../../base/index.ts';
 import type { Channel, Clock } from '../../ports/index.ts';
 import { WireKernel, type WriteVersion } from '../../wasm/index.ts';
-import { BusyShare } from './busy-share.ts';
+import { BusyFraction } from './busy-fraction.ts';
 
 /** A compressed request, and the time range in which its samples are accepted. */
 export interface SentRequest {
@@ -22,7 +22,7 @@ type News = readonly Uint8Array[];
 // Tuples are cheaper to clone than objects.
 type Job = readonly [body: Uint8Array, minMs: number, maxMs: number, version: WriteVersion, tenant: string, news: News];
 /** `batch` is undefined if the request is invalid. The ingester then decodes it itself, and so finds the error. */
-type Answer = readonly [batch: Uint8Array | undefined, busyShare: number];
+type Answer = readonly [batch: Uint8Array | undefined, busyFraction: number];
 
 export type FrontHandlers = {
   /** The first message. */
@@ -33,7 +33,7 @@ export type FrontHandlers = {
 };
 
 export function serveFront(ingester: Channel, module: WebAssembly.Module, clock: Clock): void {
-  const load = new BusyShare(clock);
+  const load = new BusyFraction(clock);
   let opened: WireKernel | undefined;
   const wire = (): WireKernel => present(opened, 'kernel of a front');
   const learn = (news: News): void => news.forEach((entries) => wire().addEntries(entries));

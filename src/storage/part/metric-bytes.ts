@@ -128,12 +128,12 @@ function* divideMixed(
   readBytesMax: number,
   bytes: Shares,
 ): Steps<void> {
-  const readShare = Math.min(1, readBytesMax / bytesOf(mixedByTile.flat()));
+  const readFraction = Math.min(1, readBytesMax / bytesOf(mixedByTile.flat()));
   let creditBytes = 0;
   for (const frames of mixedByTile) {
     const measured: Shares = new Map();
     for (const stripe of Map.groupBy(frames, (frame) => frame.stripe).values()) {
-      creditBytes += readShare * bytesOf(stripe);
+      creditBytes += readFraction * bytesOf(stripe);
       if (creditBytes < bytesOf(stripe)) continue;
       creditBytes -= bytesOf(stripe);
       for (const frame of stripe) {

@@ -35,8 +35,8 @@ export const hourFlag = {
 
 /** Sums of many hours of such values cannot overflow. */
 const magnitudeMax = 1e290;
-/** What rounding takes from a sum may be this share of the smallest value in it. */
-const roundedShareMax = 2 ** -24;
+/** What rounding takes from a sum may be this fraction of the smallest value in it. */
+const roundedFractionMax = 2 ** -24;
 
 /** A tree with one string of bytes for each ordinal. Most parts of sparse series have only empty ones, and get no tree. */
 class EntryTreeWriter {
@@ -260,7 +260,7 @@ export function sumOf(values: Float64Array, from: number, to: number): number | 
     if (magnitude < smallest && magnitude > 0) smallest = magnitude;
   }
   const total = sum + compensation;
-  return Math.abs(sum - total + compensation) > roundedShareMax * smallest ? undefined : total;
+  return Math.abs(sum - total + compensation) > roundedFractionMax * smallest ? undefined : total;
 }
 
 /** An hour of histograms is regular if the counter has only grown in it. `ends`: the first and last index of such hours. */

@@ -12,7 +12,7 @@ import { lastIndexOf, lastSourceOf, type SeriesPlaces } from './series-list.ts';
 import type { Search } from './view.ts';
 
 /** The search for one new series costs as much as to sort several. */
-const joinedShareMax = 1 / 4;
+const joinedFractionMax = 1 / 4;
 
 export interface MendedList extends Pick<StoredList, 'places' | 'members'> {
   /** By series: its index in the outdated list, or -1. */
@@ -46,7 +46,7 @@ export function mendList(
   const { store, parts, generations, check } = search;
   const changes = inHeads.map((refs, i) => difference(list.inHeads[i] as Uint32Array, refs));
   const joinedCount = changes.reduce((sum, { joined }) => sum + joined.length, 0);
-  if (joinedCount > 1 + joinedShareMax * list.places.placeSource.length) return undefined;
+  if (joinedCount > 1 + joinedFractionMax * list.places.placeSource.length) return undefined;
   const tick = throttled(check);
   const newcomers = changes.flatMap(({ joined }, i) => {
     const { reader } = store.head((generations[i] as GenerationView).headId);

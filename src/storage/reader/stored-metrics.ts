@@ -26,11 +26,11 @@ export interface DailyBytes {
   readonly bytes: ByMetric;
 }
 
-/** Adds the bytes that each metric has in `day`, times `scale`. It reads about `readShare` of the part at most. */
-function* addBytes(part: Part, day: TimeInterval, readShare: number, scale: number, into: ByMetric): Steps<void> {
+/** Adds the bytes that each metric has in `day`, times `scale`. It reads about `readFraction` of the part at most. */
+function* addBytes(part: Part, day: TimeInterval, readFraction: number, scale: number, into: ByMetric): Steps<void> {
   const found = yield* metricsOfPart(part);
   // The frames of a moved part would have to be downloaded.
-  const bytes = yield* bytesByMetric(part, found, part.meta.moved ? 0 : readShare * part.sizeBytes);
+  const bytes = yield* bytesByMetric(part, found, part.meta.moved ? 0 : readFraction * part.sizeBytes);
   const shares = part.liesWithin(day) ? undefined : yield* sampleSharesWithin(part, found, day);
   for (const [index, each] of bytes) {
     const [{ tenant, metric }, share] = [found.metrics[index] as MetricOfTenant, shares?.get(index) ?? 1];
@@ -68,11 +68,11 @@ export class StoredMetrics {
     const firstMs = Math.max(startMs, Math.min(...parts.map(({ minTimeMs }) => minTimeMs)));
     const lastMs = Math.min(day.endMs, Math.max(...parts.map(({ maxTimeMs }) => maxTimeMs)));
     const scale = dayMs / (Math.ceil((lastMs - firstMs + 1) / windowMs) * windowMs);
-    const readShare = readBytesMax / parts.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    const readFraction = readBytesMax / parts.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
     const bytes: ByMetric = new Map();
     for (const entry of parts) {
       try {
-        const steps = addBytes(this.#store.part(entry), day, readShare, scale, bytes);
+        const steps = addBytes(this.#store.part(entry), day, readFraction, scale, bytes);
         for (const _ of checked(steps, check)) await this.#store.breathe();
       } catch (error) {
         if (!isPartDamage(error)) throw error;

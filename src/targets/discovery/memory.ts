@@ -3,7 +3,7 @@
 import { mib } from '../../base/index.ts';
 
 /** For a moment, the rest of the heap can lend this much. */
-const briefShare = 1.4;
+const briefFraction = 1.4;
 
 export class NoDiscoveryMemory extends Error {}
 
@@ -32,7 +32,8 @@ export class DiscoveryMemory {
 
   /** For memory that is free again as soon as this file is parsed. */
   checkBrief(bytes: number, path: string): void {
-    if (bytes + this.usedBytes > briefShare * this.#bytesMax) throw new NoDiscoveryMemory(`${path}: ${this.shortage}`);
+    if (bytes + this.usedBytes > briefFraction * this.#bytesMax)
+      throw new NoDiscoveryMemory(`${path}: ${this.shortage}`);
   }
 
   heldBy(holder: unknown): number {

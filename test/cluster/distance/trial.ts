@@ -17,7 +17,7 @@ const usualRoundTripMs = 20;
 const far = 2;
 /** The limits for this version: the median of a write or of a query of one series as a multiple of the release's, and large panels. */
 const ratioMax = 1.2;
-const oneOwnerShareMin = 0.9;
+const oneOwnerFractionMin = 0.9;
 
 interface Phase {
   readonly name: string;
@@ -61,7 +61,7 @@ function lineOf(
   const [medianMs, releaseMs] = [latencyMs(ours, 0.5), latencyMs(theirs, 0.5)];
   const share = ours.filter(({ isOfOneOwner }) => isOfOneOwner).length / ours.length;
   // A lost packet holds up the writes behind it for longer than a read waits.
-  const isShareKept = phase.lossPercent > 0 || share >= oneOwnerShareMin;
+  const isShareKept = phase.lossPercent > 0 || share >= oneOwnerFractionMin;
   const isKept =
     kind === 'panel' ? isShareKept && medianMs <= releaseMs + phase.roundTripMs : medianMs <= ratioMax * releaseMs;
   return [

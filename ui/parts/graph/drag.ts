@@ -14,7 +14,7 @@ interface DragListener {
 /** A finger moves this far in a tap. */
 const dragMinPx = 12;
 
-export function shareOf(element: Element, { clientX }: PointerEvent): number {
+export function fractionOf(element: Element, { clientX }: PointerEvent): number {
   const { left, width } = element.getBoundingClientRect();
   return Math.max(0, Math.min(1, (clientX - left) / width));
 }
@@ -24,7 +24,7 @@ export function followDrags(element: HTMLElement, listener: DragListener): void 
   let press: PointerEvent | undefined;
   const spanTo = (event: PointerEvent): DragSpan | undefined => {
     if (!press || Math.abs(event.clientX - press.clientX) < dragMinPx) return undefined;
-    const [from, to] = [shareOf(element, press), shareOf(element, event)];
+    const [from, to] = [fractionOf(element, press), fractionOf(element, event)];
     return from < to ? [from, to] : [to, from];
   };
   const end = (span: DragSpan | undefined): void => {

@@ -5,7 +5,7 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { shortNumber, type Unit } from '../../base/numbers.ts';
 import { isDark, zone } from '../../base/settings.ts';
 import { formatTime, zoneName } from '../../base/time.ts';
-import { type DragSpan, followDrags, shareOf } from './drag.ts';
+import { type DragSpan, followDrags, fractionOf } from './drag.ts';
 import { type Bounds, type HeatRow, largestOf } from './heat.ts';
 import { styleColour } from './style-colour.ts';
 
@@ -27,7 +27,7 @@ const labelPx = 24;
 /** Native histograms may have hundreds of buckets, whose rows are then lower than a label. */
 const heightPxMax = 480;
 const ticksCount = 5;
-const scaleShares = [0.1, 0.25, 0.5, 0.75, 1];
+const scaleFractions = [0.1, 0.25, 0.5, 0.75, 1];
 /** So that rare values, the slow requests, can still be seen. */
 const shadeOf = (value: number, largest: number): number => (value > 0 ? 0.12 + 0.88 * Math.sqrt(value / largest) : 0);
 
@@ -64,7 +64,7 @@ export function Heatmap({ label, timesS, rows, unit, onZoom }: HeatmapProps) {
   const point = (event: PointerEvent & { readonly currentTarget: Element }): void =>
     choose({
       row: rows.length - 1 - Math.floor(event.offsetY / rowPx),
-      step: stepAt(shareOf(event.currentTarget, event)),
+      step: stepAt(fractionOf(event.currentTarget, event)),
     });
   const dragged = useDragged(canvas, (span) => {
     const [fromS = 0, toS = 0] = span.map((share) => timesS[stepAt(share)]);
@@ -139,7 +139,7 @@ function useDragged(cells: RefObject<HTMLElement | null>, onDrop: (span: DragSpa
 /** Equal steps of colour, each with the value of a cell that has it. */
 function Scale({ largest }: { readonly largest: number }) {
   if (largest === 0) return <p class="heatmap-scale">All buckets are empty.</p>;
-  const values = scaleShares.map((share) => share ** 2 * largest);
+  const values = scaleFractions.map((share) => share ** 2 * largest);
   return (
     <ol class="heatmap-scale" aria-label="Scale: the value of a cell by its colour">
       {values.map((value) => (

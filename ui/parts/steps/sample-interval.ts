@@ -18,7 +18,7 @@ const suspectsMax = 5;
 /** The sample before the last one is looked for this far before the range, which finds it for a daily series. */
 const earlierS = 2 * 86_400;
 /** Scrapes are a little irregular, so a range of two intervals must not count as too short. */
-const intervalShareMax = 0.55;
+const intervalFractionMax = 0.55;
 /** A range of so many intervals has two samples, also if one is late. */
 const intervalsCount = 2.5;
 
@@ -49,7 +49,7 @@ export async function askSparseIntervalS(
   range: ProbedRange,
   signal: AbortSignal,
 ): Promise<number | undefined> {
-  const limitS = intervalShareMax * windowS;
+  const limitS = intervalFractionMax * windowS;
   const of = (kind: string): string => overTime(kind, selection, range.rangeS);
   // The added second makes the mean of a series with one sample infinite, where it would be NaN.
   const meanS = `(${of('ts_of_last')} - ${of('ts_of_first')} + 1) / (${of('count')} - 1)`;

@@ -5,7 +5,7 @@ import type { Clock } from '../../ports/index.ts';
 /** Work counts less as it gets older: after this time, 1/e as much. Work without a pause reaches a half in two seconds. */
 const memoryMs = 3 * secondMs;
 
-export class BusyShare {
+export class BusyFraction {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   /** The share at `#atMs`. */
   #share = 0;
@@ -18,7 +18,7 @@ export class BusyShare {
 
   /** From 0 to 1. Work that is still running does not count yet. */
   get share(): number {
-    return this.#shareAt(this.#clock.monotonicMs());
+    return this.#fractionAt(this.#clock.monotonicMs());
   }
 
   /** Runs synchronous work, and counts its time even if it throws. `work` must not call this again. */
@@ -28,12 +28,12 @@ export class BusyShare {
       return work();
     } finally {
       const endMs = this.#clock.monotonicMs();
-      this.#share = this.#shareAt(endMs) + 1 - Math.exp((startMs - endMs) / memoryMs);
+      this.#share = this.#fractionAt(endMs) + 1 - Math.exp((startMs - endMs) / memoryMs);
       this.#atMs = endMs;
     }
   }
 
-  #shareAt(nowMs: number): number {
+  #fractionAt(nowMs: number): number {
     return this.#share * Math.exp((this.#atMs - nowMs) / memoryMs);
   }
 }

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BusyShare } from './busy-share.ts';
+import { BusyFraction } from './busy-fraction.ts';
 
 test('the share follows the work of the last seconds, and one long request does not make a half', () => {
   let nowMs = 1000;
-  const busy = new BusyShare({ monotonicMs: () => nowMs });
+  const busy = new BusyFraction({ monotonicMs: () => nowMs });
   const percentAfter = (times: number, workMs: number, pauseMs: number): number => {
     for (let i = 0; i < times; i++) {
       busy.measure(() => (nowMs += workMs));
