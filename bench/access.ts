@@ -84,7 +84,8 @@ async function measureQueries(
       progress(`${name}, ${site}, ${shape}`);
       const ask = async (column: string): Promise<void> => {
         const [user, matchers] = column === 'timbala' ? [name, ''] : ['anybody', typed];
-        const [start, end] = [`${(loadEndMs - hourMs) / 1000}`, `${(loadEndMs - minuteMs) / 1000}`];
+        const start = `${(loadEndMs - hourMs) / 1000}`;
+        const end = `${(loadEndMs - minuteMs) / 1000}`;
         const form = new URLSearchParams({
           query: `sum by (namespace) (rate(${containersMetric}{${matchers}}[5m]))`,
           start,
@@ -113,7 +114,8 @@ async function measureQueries(
         for (const [column, totalMs] of round > 0 ? spentMs : []) {
           into.add(`${name}, ${site}, ${shape}: CPU time`, 'ms', column, totalMs / turnsCount);
           if (servers.length === 1) continue;
-          const [earlier] = [await readBytesSent(servers, headersOf('anybody')), await ask(column)];
+          const earlier = await readBytesSent(servers, headersOf('anybody'));
+          await ask(column);
           into.add(
             `${name}, ${site}, ${shape}: bytes between members`,
             'kB',
@@ -132,12 +134,10 @@ async function measureTokens(t: Ending, rounds: number, into: Measurements): Pro
   t.after(() => provider.stop());
   const others = Array.from({ length: 999 }, (_, index) => ({ claims: { groups: `team-${index}` }, roles: ['read'] }));
   const oidc = provider.settings({ grants: [...others, { claims: { client_id: 'sender' }, roles: ['write'] }] });
-  const [clock, hashes, random, client] = [
-    new SystemClock(),
-    new NodeHashes(),
-    new SystemRandom(),
-    new NodeHttpClient(),
-  ];
+  const clock = new SystemClock();
+  const hashes = new NodeHashes();
+  const random = new SystemRandom();
+  const client = new NodeHttpClient();
   const ports = { clock, hashes, random, client, log: new TestLog(), workers: new InlineWorkers({} as ThreadPorts) };
   const gate = new Gate(parseWebConfig(JSON.stringify({ timbala: { oidc } }), 'web.yml', String), ports, []);
   t.after(() => gate.close());
@@ -168,7 +168,8 @@ async function measureQueryLog(
   t.after(() => node.kill());
   await postWrite(node.url, writeBody([oneSample({ __name__: 'one_series' }, loadEndMs, 1)]));
   const url = `${node.url}/api/v1/query?query=one_series&time=${loadEndMs / 1000}`;
-  const [turnsCount, queriesCount] = [6, scaled(1000, scale)];
+  const turnsCount = 6;
+  const queriesCount = scaled(1000, scale);
   // The first round only compiles the code.
   for (let round = 0; round <= rounds; round++) {
     const spentMs = new Map<string, number>();

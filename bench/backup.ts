@@ -158,7 +158,8 @@ async function measureOne(options: BenchOptions, version: Version, loads: Loads,
     }
     return costs;
   };
-  const [small, large] = [await costsOf('a day', loads.day), await costsOf('ten days', loads.tenDays)];
+  const small = await costsOf('a day', loads.day);
+  const large = await costsOf('ten days', loads.tenDays);
   const share = large.restore.cpuSeconds / large['remote write'].cpuSeconds;
   add('B1 ten days: CPU time of restore against remote write', '×', share);
   for (const step of ['backup', 'restore'] as const) {

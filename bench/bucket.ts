@@ -82,7 +82,8 @@ export async function measureBucket(
     const before = (await statusOf(moved.server)).requests;
     const timed = new Map<object, Awaited<ReturnType<typeof timedRequest>>>();
     for (const node of rotated([local, moved], round)) timed.set(node, await timedRequest(node.client, path));
-    const [ofLocal, ofMoved] = [timed.get(local), timed.get(moved)];
+    const ofLocal = timed.get(local);
+    const ofMoved = timed.get(moved);
     if (!ofLocal || !ofMoved || Buffer.compare(ofLocal.answer, ofMoved.answer) !== 0)
       throw new Error(`ANSWERS DIFFER: ${path}`);
     if (extent(ofLocal.answer).startsWith('0 ')) throw new Error(`${path} finds nothing`);
@@ -99,14 +100,13 @@ export async function measureBucket(
     let requestsCount = 0;
     for (let i = 0; i < warmUpsCount; i++) requestsCount += (await ask(path, i)).requestsCount;
     for (let round = 0; round < rounds; round++) {
-      let [localMs, movedMs] = [0, 0];
+      let localMs = 0;
+      let movedMs = 0;
       for (let i = 0; i < timedCount; i++) {
         const asked = await ask(path, round + i);
-        [localMs, movedMs, requestsCount] = [
-          localMs + asked.localMs,
-          movedMs + asked.movedMs,
-          requestsCount + asked.requestsCount,
-        ];
+        localMs = localMs + asked.localMs;
+        movedMs = movedMs + asked.movedMs;
+        requestsCount = requestsCount + asked.requestsCount;
       }
       add(`${name}, by the clock`, 'ms', movedMs / timedCount);
       add(`${name}, against local parts`, 'times', movedMs / localMs);
@@ -116,7 +116,8 @@ export async function measureBucket(
   for (let round = 0; round < rounds; round++) {
     for (const { name, path } of rawPanels(round)) {
       removeDirectory(join(copy, 'data', 'cache'));
-      const [first, second] = [await ask(path, round), await ask(path, round)];
+      const first = await ask(path, round);
+      const second = await ask(path, round);
       add(`${name}, requests`, 'count', first.requestsCount);
       add(`${name}, read`, 'MiB', first.readBytes / mib);
       add(`${name}, from local parts`, 'ms', first.localMs);

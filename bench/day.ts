@@ -44,7 +44,9 @@ type LoadName = keyof typeof loads;
 /** By name, what some servers have used or done since their start, in the unit that a minute of it has. */
 type Totals = Map<string, { readonly unit: string; readonly value: number }>;
 
-const [cpu, memory, requests] = ['CPU time', 'memory of each', 'requests between members'];
+const cpu = 'CPU time';
+const memory = 'memory of each';
+const requests = 'requests between members';
 
 /** `threads`: all that were ever seen, by id, so that one which ends takes nothing away. */
 async function totalsOf(servers: readonly Server[], threads: Map<string, ThreadUsage>): Promise<Totals> {

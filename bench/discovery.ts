@@ -84,7 +84,8 @@ async function fill(api: ApiServer, { role: namespace, podsPerApp }: Scenario, a
       );
     const addresses = await Promise.all(Array.from({ length: podsPerApp }, addPod));
     if (namespace === 'pod') continue;
-    const [metadata, ports] = [{ name: app, labels }, [{ name: 'metrics', port: 80 }]];
+    const metadata = { name: app, labels };
+    const ports = [{ name: 'metrics', port: 80 }];
     await api.ask(`${path}/services`, { metadata, spec: { clusterIP: 'None', ports } });
     await api.ask(`${path}/endpoints`, { metadata, subsets: [{ addresses, ports }] });
   }
@@ -138,7 +139,8 @@ async function measure(t: Ending, peer: Peer, directory: string, jobs: readonly 
 
 export const benchDiscovery = (options: BenchOptions, names: RegExp): Promise<Row[]> =>
   withEnding(async (t) => {
-    const [api, into] = [new ApiServer(), new Measurements()];
+    const api = new ApiServer();
+    const into = new Measurements();
     t.after(() => api.close());
     await api.start();
     api.keepConnections();

@@ -43,7 +43,8 @@ test('each row of docs/benchmarks.md can be written', () => {
 
 test('a row of the README gets one cost for each peer, also from a rate', () => {
   const figures = `${filledTable(table, printed('I1 median'), '0.10.0')}\n| a rate <!-- I1 samples per CPU-second --> | 1 M/s | 50.0 × |`;
-  const [write, rate] = ['| a write <!-- I1 median --> |', '| ingest <!-- I1 samples per CPU-second --> |'];
+  const write = '| a write <!-- I1 median --> |';
+  const rate = '| ingest <!-- I1 samples per CPU-second --> |';
   const readme = `| | ÷ Prometheus | ÷ Mimir |\n${write} | |\n${rate} | |`;
   assert.deepEqual(filledReadme(readme, figures).split('\n').slice(1), [`${write} 0.25 | – |`, `${rate} 0.02 | – |`]);
   assert.throws(() => filledReadme(readme.replace('I1', 'I2'), figures), /has no measurement "I2 median"/);

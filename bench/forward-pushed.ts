@@ -21,8 +21,10 @@ export const vmagentName = 'vmagent';
 
 const usualLoad = { seriesCount: 100_000, scrapesCount: 12 };
 /** With 1 GiB, the cache has room for about a third of these series. */
-const [largeLoad, smallMemory] = [{ seriesCount: 200_000, scrapesCount: 3 }, '--memory=1GiB'];
-const [waitMsMax, quietMsMax] = [2 * minuteMs, 4 * secondMs];
+const largeLoad = { seriesCount: 200_000, scrapesCount: 3 };
+const smallMemory = '--memory=1GiB';
+const waitMsMax = 2 * minuteMs;
+const quietMsMax = 4 * secondMs;
 
 function node(url: string | undefined, extraArguments: readonly string[] = []): Peer {
   const plain = timbala('timbala');
@@ -69,7 +71,8 @@ function measure(
   return withServer(options, peer, async (server) => {
     let pushedCount = 0;
     const push = async (some: readonly LoadBody[]) => {
-      const [cpuBefore, beganMs] = [server.cpuSeconds(), performance.now()];
+      const cpuBefore = server.cpuSeconds();
+      const beganMs = performance.now();
       const { samplesCount } = await send(server.url, some);
       pushedCount += samplesCount;
       const isDone = async (): Promise<boolean> => {
@@ -90,7 +93,8 @@ function measure(
 }
 
 export async function benchPushed(options: BenchOptions): Promise<Row[]> {
-  const [into, program] = [new Measurements(), findProgram(vmagentName)];
+  const into = new Measurements();
+  const program = findProgram(vmagentName);
   if (!program) console.error(`SKIPPED: ${vmagentName}: no such program on PATH`);
   await withEnding(async (t) => {
     const address = await serve(t, (request, response) => {

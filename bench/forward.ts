@@ -89,7 +89,9 @@ async function measureDrains(pairs: readonly Pair[], seriesCount: number, into: 
 }
 
 export async function benchForward(options: BenchOptions): Promise<Row[]> {
-  const [answers, targetsCount, into] = [await exporterAnswers(), scaled(300, options.scale), new Measurements()];
+  const answers = await exporterAnswers();
+  const targetsCount = scaled(300, options.scale);
+  const into = new Measurements();
   const seriesCount = targetsCount * samplesIn(answers[0]);
   await withEnding(async (t) => {
     const peers = options.peers.filter(({ name }) => name === 'timbala' || name === 'prometheus');

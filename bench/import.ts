@@ -79,8 +79,11 @@ class ImportRun {
   readonly #samplesCount: number;
 
   constructor(options: BenchOptions, scenario: Scenario, measurements: Measurements) {
-    [this.#options, this.#scenario, this.#measurements] = [options, scenario, measurements];
-    [this.#blocks, this.#saved] = [join(options.workDirectory, 'blocks'), join(options.workDirectory, 'saved')];
+    this.#options = options;
+    this.#scenario = scenario;
+    this.#measurements = measurements;
+    this.#blocks = join(options.workDirectory, 'blocks');
+    this.#saved = join(options.workDirectory, 'saved');
     const targetsCount = scaled(scenario.targetsCount, options.scale);
     this.#samplesCount = writeBlocks(this.#blocks, { ...scenario, targetsCount, seed: options.seed, startMs });
   }
@@ -124,7 +127,8 @@ class ImportRun {
       if (route === 'remote write')
         await tokenCommand(url, undefined, 'create', 'import', '--role=import,read', `--output=${token}`);
       await quiet();
-      const [before, beganMs] = [cpuSeconds(), performance.now()];
+      const before = cpuSeconds();
+      const beganMs = performance.now();
       const address = `--http-addr=${url}${route === 'remote write' ? `?token_file=${token}` : ''}`;
       const words = route === 'restore' ? ['restore', `--from=${this.#saved}`] : ['import', this.#blocks];
       const command = await runCommand(checkout, [...words, address]);

@@ -38,7 +38,9 @@ async function costsOf(
   try {
     await storePods(node.url);
     await measure(node, input, input.usual);
-    const [usual, tenfold, waits]: [number[], number[], number[]] = [[], [], []];
+    const usual: number[] = [];
+    const tenfold: number[] = [];
+    const waits: number[] = [];
     for (const [times, size] of [
       [usual, input.usual],
       [tenfold, 10 * input.usual],

@@ -313,7 +313,8 @@ if (positionals[0] === 'memory') {
   const limits = flags.memory.split(',');
   const directory = flags.directory ? resolve(flags.directory) : temporaryDirectory('bench');
   try {
-    const [scale, labelLength] = [Number(flags.scale), Number(flags['label-length'])];
+    const scale = Number(flags.scale);
+    const labelLength = Number(flags['label-length']);
     const rows = await benchMemory({ limits, scale, labelLength, directory });
     console.log(`\nmemory, scale ${flags.scale}; ${machine()}\n\n${ratioTable(limits, rows, '')}`);
   } finally {

@@ -18,7 +18,8 @@ import { type BenchOptions, loadEndMs, Measurements, rotated } from './run.ts';
 import { type Started, untilIdle, withGroup } from './side-by-side.ts';
 
 /** 75 minutes, sent in bodies of five minutes. */
-const [loadedScrapesCount, scrapesPerBody] = [150, 10];
+const loadedScrapesCount = 150;
+const scrapesPerBody = 10;
 export const loadedMs = loadedScrapesCount * siteIntervalMs;
 /** V8 needs about so many turns after the first to compile a query worker. */
 const warmUpTurnsCount = 4;

@@ -19,7 +19,8 @@ import { type Started, withArguments, withGroup } from './side-by-side.ts';
 const intervalMs = 6 * secondMs;
 const historyScrapesCount = 60;
 /** In evaluations of all rules. Until the first number, nodes compile their code. */
-const [unsteadyCount, measuredCount] = [8, 5];
+const unsteadyCount = 8;
+const measuredCount = 5;
 
 /** Resolves when the servers have got so many further scrapes, each at its time. */
 type Live = (scrapesCount: number) => Promise<void>;

@@ -171,7 +171,8 @@ async function warmUp(client: Dispatcher): Promise<void> {
 }
 
 export async function compareAnswers(what: string, path: string, clients: readonly NamedClient[]): Promise<void> {
-  const [extents, sums] = [new Map<string, string>(), new Map<string, string>()];
+  const extents = new Map<string, string>();
+  const sums = new Map<string, string>();
   for (const { name, client } of clients) {
     const { answer } = await timedRequest(client, path);
     extents.set(name, extent(answer));
@@ -275,7 +276,8 @@ async function benchStage(options: BenchOptions, stage: Stage, names: RegExp): P
     await allQuiet(servers);
   });
   if (!parts && !small) return rows;
-  const [ofParts, ofSmall] = [new Measurements(), new Measurements()];
+  const ofParts = new Measurements();
+  const ofSmall = new Measurements();
   // Each round has new processes, because two processes of one program differ more than two requests to one process.
   for (let round = 0; round < options.rounds; round++) {
     await withServers(options, async (servers) => {

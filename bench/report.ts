@@ -34,7 +34,8 @@ export interface Row {
  * machine's drift cancels out. The quotient of two medians would rest on one or two turns, however many there are.
  */
 export function ratioOf({ figures, turns }: Row, server: string, other: string): number {
-  const [values, others] = [turns?.get(server), turns?.get(other)];
+  const values = turns?.get(server);
+  const others = turns?.get(other);
   if (values && values.length === others?.length)
     return median(values.map((value, turn) => value / (others[turn] ?? Number.NaN)));
   return (figures.get(server) ?? Number.NaN) / (figures.get(other) ?? Number.NaN);

@@ -57,10 +57,12 @@ export async function benchRestart(
   nodeOptions: readonly string[],
 ): Promise<Row[]> {
   const directory = join(options.workDirectory, 'restart');
-  const [data, killed] = [join(directory, 'data'), join(directory, 'killed')];
+  const data = join(directory, 'data');
+  const killed = join(directory, 'killed');
   const gossipPort = await freePort();
   const start = async ({ name, checkout }: Version): Promise<LocalNode> => {
-    const [peers, extraArguments] = [[`127.0.0.1:${gossipPort}`], [lanesOption, ...nodeOptions]];
+    const peers = [`127.0.0.1:${gossipPort}`];
+    const extraArguments = [lanesOption, ...nodeOptions];
     const node = await LocalNode.prepare({ label: name, directory, gossipPort, peers, checkout, extraArguments });
     await node.spawn();
     await node.ready(hourMs);

@@ -212,7 +212,8 @@ async function measure(
   await clock.advance(endMs - clock.nowMs());
   const heldCount = await site.copiesCount(endMs);
   const received = 'timbala_cluster_repair_repair_samples_received_total';
-  const [receivedBefore, cpuBefore] = [await metricOf(urls, received), site.cpuSeconds];
+  const receivedBefore = await metricOf(urls, received);
+  const cpuBefore = site.cpuSeconds;
   await clock.advance(repairedAfterMs);
   const isRepaired = await cluster.until(timeoutMs, (all) => all.every(({ marks }) => marks.dueCount === 0), secondMs);
   if (!isRepaired) throw new Error('repair has not ended');

@@ -58,7 +58,8 @@ export async function startScraping(
     static_configs: groups,
     metric_relabel_configs: steps,
   };
-  const [directory, config] = [join(workDirectory, peer.name), JSON.stringify({ ...sections, scrape_configs: [job] })];
+  const directory = join(workDirectory, peer.name);
+  const config = JSON.stringify({ ...sections, scrape_configs: [job] });
   removeDirectory(directory);
   writeFileSync(`${directory}.yml`, config);
   const extraArguments = peer.isOurs

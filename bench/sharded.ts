@@ -24,7 +24,9 @@ const patienceMs = 10 * minuteMs;
 const measuredMs = 400;
 const warmUpsCount = 8;
 
-const [tenYears, year, month] = [3648 * dayMs, 360 * dayMs, 28 * dayMs];
+const tenYears = 3648 * dayMs;
+const year = 360 * dayMs;
+const month = 28 * dayMs;
 const panels = [
   { name: '20 series, ten years: rate', text: 'rate(orders_total[8d])', rangeMs: tenYears, stepMs: 8 * dayMs },
   { name: 'the same, ending now', text: 'rate(orders_total[8d])', rangeMs: tenYears, stepMs: 8 * dayMs, endsNow: true },
@@ -111,7 +113,8 @@ async function roundTripsOf({ url }: Site, path: string): Promise<number> {
   };
   const asked = data.spans.filter(({ name, node }) => name === 'ask' && node === '');
   const chains = Array.from(Map.groupBy(asked, ({ attributes }) => attributes.peer).values(), (spans) => {
-    let [count, freeMs] = [0, -Infinity];
+    let count = 0;
+    let freeMs = -Infinity;
     for (const { startMs, durationMs } of spans.sort((a, b) => a.startMs + a.durationMs - b.startMs - b.durationMs))
       if (startMs >= freeMs) [count, freeMs] = [count + 1, startMs + durationMs];
     return count;
@@ -137,7 +140,8 @@ async function measure(sites: readonly Site[], what: string, path: string, round
     for (const site of rotated(sites, round)) {
       const { name, url, servers } = site;
       const bytesBefore = await readBytesSent(servers);
-      const [meters, untilMs] = [servers.map(({ pid }) => cpuMeter(pid)), performance.now() + measuredMs];
+      const meters = servers.map(({ pid }) => cpuMeter(pid));
+      const untilMs = performance.now() + measuredMs;
       let count = 0;
       for (; performance.now() < untilMs; count++) await ask(url + path);
       into.add(`${what}: CPU time`, 'ms', name, sumOf(meters, (usedMs) => usedMs()) / count);
@@ -155,7 +159,8 @@ export async function benchSharded(
   into: Measurements,
 ) {
   const directory = join(options.workDirectory, `sharded-${nodesCount}`);
-  const [stampFile, blocks] = [join(directory, 'loaded'), join(directory, 'blocks')];
+  const stampFile = join(directory, 'loaded');
+  const blocks = join(directory, 'blocks');
   const load = JSON.stringify([
     options.seed,
     options.scale,

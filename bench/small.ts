@@ -63,13 +63,15 @@ async function repeat(read: Read, asked: Asked, count: number): Promise<void> {
 /** Each figure is for one request, in µs. */
 const paces: Readonly<Record<string, (read: Read, servers: readonly Asked[], scale: number) => Promise<number[]>>> = {
   async 'in a loop'(read, servers, scale) {
-    const [turnsCount, meters] = [scaled(looped.turnsCount, scale), servers.map(({ server }) => cpuMeter(server.pid))];
+    const turnsCount = scaled(looped.turnsCount, scale);
+    const meters = servers.map(({ server }) => cpuMeter(server.pid));
     for (let turn = 0; turn < turnsCount; turn++) for (const asked of servers) await repeat(read, asked, looped.count);
     return meters.map((usedMs) => (1000 * usedMs()) / (turnsCount * looped.count));
   },
   // The servers take turns within each pause, so that they share the machine's speed and never compete.
   async 'five a second'(read, servers, scale) {
-    const [count, meters] = [scaled(paced.count, scale), servers.map(({ server }) => cpuMeter(server.pid))];
+    const count = scaled(paced.count, scale);
+    const meters = servers.map(({ server }) => cpuMeter(server.pid));
     for (let done = 0; done < count; done++)
       for (const asked of servers) await Promise.all([read.ask(asked), sleep(paced.pauseMs / servers.length)]);
     return meters.map((usedMs) => (1000 * usedMs()) / count);

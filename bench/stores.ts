@@ -154,7 +154,8 @@ function victoriaMetricsCluster(programs: VictoriaMetricsPrograms): StoreKind {
     };
     const storages: { readonly process: ServerProcess; readonly insertAt: string; readonly selectAt: string }[] = [];
     for (let index = 0; index < nodesCount; index++) {
-      const [insertAt, selectAt] = [await loopback(), await loopback()];
+      const insertAt = await loopback();
+      const selectAt = await loopback();
       const process = await start(
         `vmstorage-${index}`,
         programs.vmstorage,

@@ -32,7 +32,8 @@ export async function benchTakeover(options: BenchOptions, versions: readonly Ve
   for (const { name, checkout } of turns('lost node', options.rounds, versions)) {
     const directory = join(options.workDirectory, name);
     for (const label of ['A', 'B', 'C']) cpSync(history, join(directory, label, 'data'), { recursive: true });
-    const [url, configFile] = [join(directory, 'bucket'), join(directory, 'timbala.yml')];
+    const url = join(directory, 'bucket');
+    const configFile = join(directory, 'timbala.yml');
     mkdirSync(url);
     writeFileSync(configFile, JSON.stringify({ timbala: { bucket: { url, after: '1d' } } }));
     const extraArguments = [`--config-file=${configFile}`];
@@ -92,7 +93,8 @@ async function replaceNode(cluster: LocalCluster): Promise<[what: string, unit: 
   // A node that was sent the parts has still to upload them.
   const { keptBytes } = await untilMoved(lost);
   const after = await usageOf(cluster.nodes);
-  const [bucketBytes, peerBytes] = [after.bucketBytes - before.bucketBytes, after.peerBytes - before.peerBytes];
+  const bucketBytes = after.bucketBytes - before.bucketBytes;
+  const peerBytes = after.peerBytes - before.peerBytes;
   return [
     ['lost node: its parts in the bucket', 'MB', partsBytes / megabyte],
     ['lost node: what they keep on the disk', 'MB', keptBytes / megabyte],

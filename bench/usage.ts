@@ -25,7 +25,8 @@ async function measureReports(
   const start = () => startTimbala({ directory: join(workDirectory, 'usage'), extraArguments: ['--memory=6GiB'] });
   let node = await start();
   t.after(() => node.kill());
-  const [random, today] = [new SeededRandom(1), Math.floor(Date.now() / dayMs)];
+  const random = new SeededRandom(1);
+  const today = Math.floor(Date.now() / dayMs);
   const oldDay = Array.from({ length: 24 }, (_, hour) => (today - 3) * dayMs + hour * hourMs);
   const load = async (timestampsMs: readonly number[]): Promise<void> => {
     const seriesAt = (index: number) => ({

@@ -73,7 +73,8 @@ export class WideSite {
     const folder = join(directory, of.name);
     removeDirectory(folder);
     mkdirSync(folder, { recursive: true });
-    const [room, clock] = [new ServerRoom(t, folder), new AgedClock(windowAgeMs)];
+    const room = new ServerRoom(t, folder);
+    const clock = new AgedClock(windowAgeMs);
     // With 2 GiB, eight members of release 0.5.0 refuse the panel of the last hour.
     const settings = { checkout: of.checkout, memory: '8GiB', environment: clock.environmentIn(folder) };
     const servers = size === 1 ? [await room.singleNode(settings)] : await room.cluster(settings, size);
@@ -96,7 +97,9 @@ export class WideSite {
   }
 
   async spent(work: () => Promise<unknown>): Promise<Spent> {
-    const [traffic, before, startMs] = [await this.#traffic(), this.store.cpuSecondsOfEach(), performance.now()];
+    const traffic = await this.#traffic();
+    const before = this.store.cpuSecondsOfEach();
+    const startMs = performance.now();
     await work();
     const elapsedMs = performance.now() - startMs;
     const cpuMs = this.store.cpuSecondsOfEach().map((seconds, i) => secondMs * (seconds - (before[i] ?? 0)));

@@ -115,7 +115,8 @@ async function oneSeries(trial: Trial): Promise<void> {
   const containers = new Containers(namespacesCount);
   await send(site.store.writeUrls, [...containers.bodies([site.nowMs() - writeLagMs], namespacesCount)]);
   await site.store.flush();
-  const [api, queriesCount] = [new PrometheusApi(site.store.queryUrl), 50];
+  const api = new PrometheusApi(site.store.queryUrl);
+  const queriesCount = 50;
   const query = `${containersMetric}{namespace="team-0"}`;
   const ask = async (): Promise<void> => {
     for (let count = 0; count < queriesCount; count++) {

@@ -130,7 +130,8 @@ async function measurePanels(
     for (const { store, panel, running } of panels) {
       for (const { name, server, client } of rotated(running, round)) {
         const cpuBefore = server.cpuSeconds();
-        let [elapsedMs, count] = [0, 0];
+        let elapsedMs = 0;
+        let count = 0;
         for (; elapsedMs < measuredMsMin; count++) elapsedMs += (await timedRequest(client, panel.path)).elapsedMs;
         const cpuMs = (server.cpuSeconds() - cpuBefore) * secondMs;
         into.add(`${store}: ${panel.name}, CPU time`, 'ms', name, cpuMs / count);

@@ -65,7 +65,8 @@ function* builtFiles(assets) {
       continue;
     }
     const { html, sections } = render(content);
-    const [page, node] = [titleOf(path), '../'.repeat(place.split('/').length)];
+    const page = titleOf(path);
+    const node = '../'.repeat(place.split('/').length);
     const fields = {
       ...assets,
       node,

@@ -37,7 +37,8 @@ export const changedFiles = () => [
 export function testsReaching(changed, tests) {
   if (changed.some((path) => neededByAll.test(path))) return tests;
   const signs = otherReads.flatMap(([sign, paths]) => (changed.some((path) => paths.test(path)) ? sign : []));
-  const [reached, importers] = [new Set(changed), new Map()];
+  const reached = new Set(changed);
+  const importers = new Map();
   const files = new Set(tests);
   for (const file of files) {
     if (!existsSync(join(root, file))) continue;

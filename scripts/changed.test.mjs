@@ -2,13 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { furtherTests, testsReaching } from './changed.mjs';
 
-const [unit, promql, walk, commands, deploy] = [
-  'src/base/bytes.test.ts',
-  'src/promql/parse/parser.test.ts',
-  'test/walk.test.ts',
-  'test/commands.long.test.ts',
-  'test/deploy.test.ts',
-];
+const unit = 'src/base/bytes.test.ts';
+const promql = 'src/promql/parse/parser.test.ts';
+const walk = 'test/walk.test.ts';
+const commands = 'test/commands.long.test.ts';
+const deploy = 'test/deploy.test.ts';
 const chosenBy = (path, tests = [unit, promql, walk, commands]) => testsReaching([path], tests);
 
 test('a change chooses the tests that import it, start the program, or read it', () => {

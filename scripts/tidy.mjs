@@ -1,10 +1,11 @@
 // Checks of this repository's own rules, which no linter has: which module may import which (docs/architecture.md shows the same
-// table), no circles of imports, unique names of types, lengths of files and lines, calls that only one module may use, and a first
-// comment in every file.
+// table), no circles of imports, unique names of types, lengths of files and lines, calls that only one module may use, one
+// declaration for each name, and a first comment in every file.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize, relative } from 'node:path';
 import { catchProblems } from './catches.mjs';
+import { declarationProblems } from './declarations.mjs';
 import { floorProblems } from './floor.mjs';
 import { linkProblems } from './links.mjs';
 import { root } from './runtime.mjs';
@@ -208,6 +209,7 @@ function* fileProblems(file) {
   if (!isTest && !file.endsWith('/index.ts') && !/^(?:\/\/|\/\*\*)/.test(text)) {
     yield `TIDY_HEADER: ${file}: begins without a comment that says what it is for`;
   }
+  yield* declarationProblems(file, text);
   if (!isTest) yield* importProblems(file, module, text);
   if (file.startsWith('src/') && !isTest) {
     yield* catchProblems(file, lines);

@@ -53,7 +53,8 @@ async function runChunk(first: number, count: number, options: ScenarioOptions):
 /** Runs the chunks on all processors. */
 async function runSeeds(first: number, count: number, options: ScenarioOptions = {}): Promise<boolean> {
   const totals: Totals = {};
-  let [violatedCount, doneCount] = [0, 0];
+  let violatedCount = 0;
+  let doneCount = 0;
   const starts = Array.from(
     { length: Math.ceil(count / chunkSeeds) },
     (_, chunk) => first + chunk * chunkSeeds,

@@ -48,11 +48,9 @@ suite('membership in virtual time', () => {
   });
 
   test('the same seed gives the same events, and another seed gives others', async () => {
-    const [first, again, other] = [
-      await measureCluster(10, 7, 0.05),
-      await measureCluster(10, 7, 0.05),
-      await measureCluster(10, 8, 0.05),
-    ];
+    const first = await measureCluster(10, 7, 0.05);
+    const again = await measureCluster(10, 7, 0.05);
+    const other = await measureCluster(10, 8, 0.05);
     assert.deepEqual(first, again);
     assert.notEqual(first.traceHash, other.traceHash);
   });

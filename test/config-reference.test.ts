@@ -29,7 +29,8 @@ function settingsOf(yaml: string) {
     // A flag that may be inherited stays undefined, which counts as false.
     Object.fromEntries(Object.entries(job).filter(([, value]) => value !== undefined && value !== false)),
   );
-  const [{ backup, bucket }, { alerting }] = [read, read.rules];
+  const { backup, bucket } = read;
+  const { alerting } = read.rules;
   // The groups of the Operator have a default offset of their own.
   const { generatedOffsetMs: _, ...global } = parseGlobal(read.rules.global ?? '', 'global');
   const limits = parseLimits(read.limits ?? '', 'limits');

@@ -15,7 +15,8 @@ import { pairReads, siteReads } from './site-reads.ts';
 import type { Survey } from './survey.ts';
 
 /** Scales of the site, for 70,000 and 10,000 series. */
-const [siteScale, pairScale] = [1 / 3, 1 / 21];
+const siteScale = 1 / 3;
+const pairScale = 1 / 21;
 
 /** A Prometheus server that sends to some of the group. */
 interface Sender {
@@ -31,7 +32,8 @@ async function measureHeadAndDisk(
   reads: readonly Read[],
   sendersFrom: (startMs: number) => readonly [Sender, ...Sender[]],
 ): Promise<void> {
-  const [head, disk] = [`${size}, head`, `${size}, disk`];
+  const head = `${size}, head`;
+  const disk = `${size}, disk`;
   const isChosen = (stage: string): boolean => survey.chosen(stage, reads).length > 0;
   if (!isChosen(head) && !isChosen(disk)) return;
   const peers = withArguments(options.peers, {
@@ -156,10 +158,8 @@ export async function measureTargets(options: BenchOptions, size: string, survey
   await withEnding(async (ending) => {
     const exporter = await serve(ending, (_, response) => response.writeHead(200, textType).end('some_gauge 1\n'));
     const count = scaled(3000, options.scale);
-    const [targetsFile, configFile] = [
-      join(options.workDirectory, 'targets.json'),
-      join(options.workDirectory, 'targets.yml'),
-    ];
+    const targetsFile = join(options.workDirectory, 'targets.json');
+    const configFile = join(options.workDirectory, 'targets.yml');
     const groups = Array.from({ length: count }, (_, index) => ({
       targets: [exporter],
       labels: discoveredLabels(index),

@@ -52,7 +52,8 @@ export class Survey {
 
   /** Our versions must agree in every byte, and with Prometheus in the summary. VictoriaMetrics has rules of its own. */
   async #compare(what: string, read: Read, servers: readonly Asked[]): Promise<void> {
-    const [hashes, summaries] = [new Map<string, string>(), new Map<string, string>()];
+    const hashes = new Map<string, string>();
+    const summaries = new Map<string, string>();
     for (const asked of servers) {
       const { name, isOurs } = asked.peer;
       const answer = (await read.ask(asked)).answer();
@@ -89,7 +90,8 @@ async function warm(read: Read, asked: Asked): Promise<void> {
 /** For one request, as the mean of a turn. */
 async function cpuMsOf(read: Read, asked: Asked): Promise<number> {
   const usedMs = cpuMeter(asked.server.pid);
-  let [count, commandsMs] = [0, 0];
+  let count = 0;
+  let commandsMs = 0;
   for (const endMs = performance.now() + turnMsMin; performance.now() < endMs; count++)
     commandsMs += (await read.ask(asked)).commandCpuMs ?? 0;
   return (usedMs() + commandsMs) / count;

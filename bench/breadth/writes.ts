@@ -20,8 +20,10 @@ import { instant } from './read.ts';
 import type { Survey } from './survey.ts';
 
 const intervalMs = 15 * secondMs;
-const [resourcesCountUsual, requestsPerScrape] = [100, 10];
-const [scrapesPerTurn, warmUpTurnsCount] = [6, 2];
+const resourcesCountUsual = 100;
+const requestsPerScrape = 10;
+const scrapesPerTurn = 6;
+const warmUpTurnsCount = 2;
 const cumulative = { aggregationTemporality: 2 };
 const bounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 

@@ -40,7 +40,9 @@ function downsampledChunks(
 export function writeBlocks(directory: string, load: BlockLoad): number {
   const { seed, targetsCount, intervalMs, blockMs, blocksCount, externalLabels, resolutionMs } = load;
   mkdirSync(directory, { recursive: true });
-  const [disk, encoder, scrapesCount] = [new NodeDisk(directory), new FloatChunkEncoder(), blockMs / intervalMs];
+  const disk = new NodeDisk(directory);
+  const encoder = new FloatChunkEncoder();
+  const scrapesCount = blockMs / intervalMs;
   const targets = Array.from({ length: targetsCount }, (_, index) => {
     const options = { seed, index, generation: 0, labelPadding: 0 };
     return { target: new Target(options), labels: labelsOfSeries(options), offsetMs: (index * 7919) % intervalMs };

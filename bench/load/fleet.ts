@@ -99,7 +99,8 @@ export class ScrapeBody {
 
   /** The same with other values, by the index of the series. */
   with(target: number, timeMs: number, valueOf: (index: number) => number): Uint8Array {
-    const [bytes, addresses] = [this.#bytes, this.#valueAddresses];
+    const bytes = this.#bytes;
+    const addresses = this.#valueAddresses;
     for (const address of this.#idAddresses) bytes.write(idOf(target), address, 'latin1');
     bytes.set(uvarint(timeMs), this.#timeAddress);
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -121,9 +122,11 @@ export async function sendScrape(
   url: string,
   { targetsCount, scrape, timeMs, connections }: FleetScrape,
 ): Promise<number> {
-  let [next, refusalsCount] = [0, 0];
+  let next = 0;
+  let refusalsCount = 0;
   const connection = async (): Promise<void> => {
-    const [client, body] = [openClient(url), new ScrapeBody()];
+    const client = openClient(url);
+    const body = new ScrapeBody();
     while (next < targetsCount) {
       const retriesCount = await sendBody(client, body.of(next++, scrape, timeMs));
       refusalsCount += retriesCount;

@@ -114,7 +114,8 @@ function cadvisorSources({ node, workload, uid, named }: Pod, random: SeededRand
   const target = { job: 'kubelet', metrics_path: '/metrics/cadvisor', instance: addressOf(node, 10_250) };
   const of = (container: string): Source => {
     const name = `${uid.slice(0, 8)}${random.uint32().toString(16)}`;
-    const [id, image] = [`/kubepods/burstable/pod${uid}/${name}`, `registry.example/${workload}/${container}:2.7.1`];
+    const id = `/kubepods/burstable/pod${uid}/${name}`;
+    const image = `registry.example/${workload}/${container}:2.7.1`;
     const labels = { ...target, ...named, node: `node-${node}`, container, id, image, name };
     return new Source(labels, random.below(siteIntervalMs / 2), siteIntervalMs / 3);
   };
@@ -183,7 +184,8 @@ function podSources(place: number, random: SeededRandom): Source[] {
 /** Pods with one container, and only the series that the rules of kube-prometheus read. */
 function leanPodSources(place: number, random: SeededRandom): Source[] {
   const { node, workload, uid, named } = newPod(place, random);
-  const [container, on] = [{ container: 'server' }, { node: `node-${node}` }];
+  const container = { container: 'server' };
+  const on = { node: `node-${node}` };
   const target = { job: 'kubelet', metrics_path: '/metrics/cadvisor', instance: addressOf(node, 10_250) };
   const labels = { ...target, ...named, ...on, ...container, image: `registry.example/${workload}:2.7.1` };
   const cadvisor = new Source(labels, random.below(siteIntervalMs / 2), siteIntervalMs / 3)
@@ -197,7 +199,8 @@ function leanPodSources(place: number, random: SeededRandom): Source[] {
 function workloadsSource(): Source {
   const source = new Source({ job: 'kube-state-metrics', instance: addressOf(0, 8080) }, 4000);
   for (let number = 0; number < workloadsCount; number++) {
-    const [namespace, owner_name] = [namespaceOf(number), `service-${number}`];
+    const namespace = namespaceOf(number);
+    const owner_name = `service-${number}`;
     const labels = { namespace, replicaset: `${owner_name}-5c8b7f9d64`, owner_kind: 'Deployment', owner_name };
     source.add('kube_replicaset_owner', constant(1), labels);
   }
@@ -288,7 +291,8 @@ export class KubernetesSite {
   /** Adds the scrapes from `first` to before `end`. `isLast`: the last of them has stale markers. */
   #scrape(source: Source, first: number, end: number, isLast: boolean): void {
     const { series, phaseMs, jitterMs } = source;
-    const [timesMs, loads]: [number[], number[]] = [[], []];
+    const timesMs: number[] = [];
+    const loads: number[] = [];
     for (let scrape = first; scrape < end; scrape++) {
       const offsetMs = Math.floor(((phaseMs + this.#random.below(jitterMs + 1)) * this.#intervalMs) / siteIntervalMs);
       timesMs.push(this.timeMs + 1 + scrape * this.#intervalMs + offsetMs);

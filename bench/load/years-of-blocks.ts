@@ -30,7 +30,9 @@ const labelsOf = (name: string, series: number): [string, string][] => [
 
 export function writeYears(directory: string, { seed, scale }: { seed: number; scale: number }, endMs: number): void {
   mkdirSync(directory, { recursive: true });
-  const [disk, encoder, random] = [new NodeDisk(directory), new FloatChunkEncoder(), new SeededRandom(seed)];
+  const disk = new NodeDisk(directory);
+  const encoder = new FloatChunkEncoder();
+  const random = new SeededRandom(seed);
   const all = metrics.flatMap((metric) =>
     Array.from({ length: scaled(metric.seriesCount, scale) }, (_, series) => ({
       ...metric,

@@ -45,7 +45,8 @@ export function entryOf(schema: z.core.$ZodType): z.core.$ZodType | undefined {
 
 /** Those of a section, or of each entry of a list or a map. */
 export function keysOf(schema: z.core.$ZodType): Keys {
-  const [[first], entry] = [stagesOf(schema), entryOf(schema)];
+  const [first] = stagesOf(schema);
+  const entry = entryOf(schema);
   if (entry) return keysOf(entry);
   return first instanceof z.ZodObject ? first.shape : {};
 }

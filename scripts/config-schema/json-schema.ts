@@ -61,7 +61,8 @@ function sectionOf(keys: readonly FileKey[], define: Define): JsonSchema {
 }
 
 function valueOf(schema: z.core.$ZodType, keys: readonly FileKey[], define: Define): JsonSchema {
-  const [[first], entry] = [stagesOf(schema), entryOf(schema)];
+  const [first] = stagesOf(schema);
+  const entry = entryOf(schema);
   if (first instanceof z.ZodUnknown) return {};
   if (first instanceof z.ZodObject) return sectionOf(keys, define);
   if (!entry) return scalarOf(schema);

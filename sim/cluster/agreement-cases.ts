@@ -18,7 +18,8 @@ async function writeWithout(
 
 /** Aggregates at a node that is no owner. `between` happens after the comparison. */
 async function aggregate(stage: Stage, between: () => unknown = () => {}): Promise<void> {
-  const [compared, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const compared = Promise.withResolvers<void>();
+  const resumed = Promise.withResolvers<void>();
   const aggregation = stage.cluster.aggregationAt(stage.node(stage.other())).byAgreement(() => {
     compared.resolve();
     return resumed.promise;
@@ -106,7 +107,8 @@ export const restartedAfterComparison: Case = async (seed, plant) => {
 export const ownersChangedAfterComparison: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, withoutDebts(plant), 6);
   const { cluster } = stage;
-  const [third, asking] = [stage.owner(2), stage.node(stage.other())];
+  const third = stage.owner(2);
+  const asking = stage.node(stage.other());
   await writeWithout(stage, [third], stage.owner(0));
   await aggregate(stage, async () => {
     for (const name of [stage.owner(0), stage.owner(1)]) {

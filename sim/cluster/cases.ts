@@ -9,7 +9,9 @@ import { type Case, lastWindow, series, Stage, withoutDebts } from './stage.ts';
 export const retriedThenPowerLost: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 3);
   const { cluster } = stage;
-  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
   stage.split(c);
   for (const name of [a, b]) {
     const disk = cluster.machines.get(name)?.disk;
@@ -35,7 +37,10 @@ export const retriedThenPowerLost: Case = async (seed, plant) => {
 export const copiedThenWritten: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 4);
   const { cluster } = stage;
-  const [a, b, c, holder] = [stage.owner(0), stage.owner(1), stage.owner(2), stage.other()];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
+  const holder = stage.other();
   const sample = cluster.newSample(series);
   stage.split(holder);
   stage.write(holder, sample);
@@ -60,7 +65,10 @@ export const copiedThenWritten: Case = async (seed, plant) => {
 export const removedThenWrites: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 4);
   const { cluster } = stage;
-  const [a, b, c, d] = [stage.owner(0), stage.owner(1), stage.owner(2), stage.other()];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
+  const d = stage.other();
   stage.split(a);
   void stage
     .node(b)
@@ -84,7 +92,8 @@ export const removedThenWrites: Case = async (seed, plant) => {
 export const joinedAcrossSplit: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 3);
   const { cluster } = stage;
-  const [a, b] = [stage.owner(0), stage.owner(1)];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
   stage.split(a);
   cluster.add('n3', [a]);
   stage.cut('n3', stage.owner(1));
@@ -100,7 +109,8 @@ export const joinedAcrossSplit: Case = async (seed, plant) => {
 export const deletedAcrossSplit: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 3);
   const { cluster } = stage;
-  const [a, b] = [stage.owner(0), stage.owner(1)];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
   for (let count = 0; count < 200; count++) stage.write(a, cluster.newSample(series));
   await stage.pass(10 * secondMs);
   stage.split(a);
@@ -114,7 +124,9 @@ export const deletedAcrossSplit: Case = async (seed, plant) => {
 export const leftWithOneOwner: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 3);
   const { cluster } = stage;
-  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
   stage.write(a, cluster.newSample(series));
   await stage.pass(5 * secondMs);
   for (const name of [b, c]) {
@@ -138,7 +150,9 @@ export const leftWithOneOwner: Case = async (seed, plant) => {
 export const retriedWhileAway: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, withoutDebts(plant), 3);
   const { cluster } = stage;
-  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
   // The fills of the founders would copy the sample a third time.
   await stage.pass(5 * secondMs);
   stage.split(c);
@@ -157,7 +171,9 @@ export const retriedWhileAway: Case = async (seed, plant) => {
 async function restoredOwner(...[seed, plant]: Parameters<Case>) {
   const stage = await Stage.set(seed, plant, 3);
   const { cluster } = stage;
-  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
   const machine = cluster.machines.get(b);
   const snapshot = machine?.disk.copy();
   stage.split(c);
@@ -227,7 +243,10 @@ export const lostStoreHeardWhileReplaying: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 4);
   const { cluster } = stage;
   cluster.replaysFirst = false;
-  const [a, b, c, holder] = [stage.owner(0), stage.owner(1), stage.owner(2), stage.other()];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
+  const holder = stage.other();
   // This saves the marks. The mark of the sample below is only in the WAL.
   stage.flush(a);
   stage.split(a, holder);
@@ -259,7 +278,9 @@ export const lostStoreHeardWhileReplaying: Case = async (seed, plant) => {
 export const restartedTwice: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 3);
   const { cluster } = stage;
-  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
   cluster.replaysFirst = true;
   // The first sample changes the cluster state (until when senders have stored), and so the nodes save their marks. The second
   // sample must not cause that.
@@ -286,7 +307,9 @@ export const restartedTwice: Case = async (seed, plant) => {
 export const heardWhileLoading: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 3);
   const { cluster } = stage;
-  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
   stage.split(c);
   stage.write(a, cluster.newSample(series));
   await stage.pass(2 * secondMs);
@@ -311,7 +334,10 @@ export const heardWhileLoading: Case = async (seed, plant) => {
 export const writtenWhileDropping: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 4);
   const { cluster } = stage;
-  const [a, b, c, holder] = [stage.owner(0), stage.owner(1), stage.owner(2), stage.other()];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
+  const holder = stage.other();
   const writeWithoutOthers = async (windowsAgo: number): Promise<void> => {
     stage.split(b, c);
     stage.write(a, { ...cluster.newSample(series), timestampMs: cluster.nowMs - windowsAgo * windowMs });
@@ -336,7 +362,10 @@ export const writtenWhileDropping: Case = async (seed, plant) => {
 export const ownedAfterHints: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 4);
   const { cluster } = stage;
-  const [a, b, c, holder] = [stage.owner(0), stage.owner(1), stage.owner(2), stage.other()];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
+  const holder = stage.other();
   stage.split(b, c);
   stage.write(a, { ...cluster.newSample(series), timestampMs: cluster.nowMs - 3 * windowMs });
   await stage.pass(secondMs);
@@ -376,7 +405,9 @@ export const raisedThenFlushed: Case = async (seed, plant) => {
 const shortenedUnheard: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 5);
   const { cluster } = stage;
-  const [stale, reader, alone] = [stage.owner(0), stage.owner(1), stage.other()];
+  const stale = stage.owner(0);
+  const reader = stage.owner(1);
+  const alone = stage.other();
   stage.split(stale);
   void stage.node(alone).setRetention(3 * hourMs);
   await stage.pass(8 * secondMs);
@@ -395,7 +426,9 @@ const shortenedUnheard: Case = async (seed, plant) => {
 export const deletedWhileSent: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 3);
   const { cluster } = stage;
-  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
   const { range, samples } = lastWindow(stage);
   stage.split(c);
   for (const sample of samples) stage.write(a, sample);
@@ -413,7 +446,9 @@ export const deletedWhileSent: Case = async (seed, plant) => {
 export const correctedWhileAway: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 3);
   const { cluster } = stage;
-  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
   const { range, samples } = lastWindow(stage);
   for (const sample of samples) stage.write(a, sample);
   await stage.pass(5 * secondMs);
@@ -450,7 +485,10 @@ export const repairedDuringRead: Case = async (seed, plant) => {
     });
   const stage = await Stage.set(seed, { ...plant, links }, 4);
   const { cluster } = stage;
-  const [a, b, c, asking] = [stage.owner(0), stage.owner(1), stage.owner(2), stage.other()];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
+  const asking = stage.other();
   await stage.readAtRest();
   for (const other of [b, c]) stage.cut(a, other);
   stage.write(b, lastWindow(stage).samples[0] ?? cluster.newSample(series));

@@ -395,7 +395,8 @@ export class SimCluster {
   read(isOracle = false): void {
     const node = this.some(this.nodes);
     if (!node) return;
-    const [turn, isLarge] = [this.#readsCount++ % 8, this.random.below(2) === 0];
+    const turn = this.#readsCount++ % 8;
+    const isLarge = this.random.below(2) === 0;
     if (turn === 3) void this.aggregationAt(node).byMarks();
     else if (turn === 7) void this.aggregationAt(node, isLarge).byAgreement();
     else void this.readAt(node, isOracle, false, { isLarge });

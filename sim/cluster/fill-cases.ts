@@ -11,7 +11,8 @@ import { type Case, lastWindow, series, Stage } from './stage.ts';
 export async function stageOfFill(seed: number, plant?: Plant) {
   const stage = await Stage.set(seed, plant, 3);
   const { cluster } = stage;
-  const [a, replaced] = [stage.owner(0), stage.owner(2)];
+  const a = stage.owner(0);
+  const replaced = stage.owner(2);
   const { range, samples: all } = lastWindow(stage);
   const samples = all.slice(0, 40);
   cluster.write(samples, 3, stage.node(a));

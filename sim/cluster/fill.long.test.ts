@@ -142,7 +142,8 @@ test('if the replacement never becomes active, the other nodes fetch its partiti
 test('if a decommission is cancelled, the other nodes store no piece that was under way', async () => {
   const stage = await aged(10, 5);
   const { cluster } = stage;
-  const [leaving, others] = [stage.node('n0'), ['n1', 'n2', 'n3', 'n4']];
+  const leaving = stage.node('n0');
+  const others = ['n1', 'n2', 'n3', 'n4'];
   for (const { disk } of cluster.machines.values()) disk.pieceMsMax = 100 * minuteMs;
   await stage.finish(leaving.decommission());
   await stage.pass(5 * secondMs);

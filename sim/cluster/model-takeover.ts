@@ -59,7 +59,8 @@ export class ModelTakeover implements TakeoverStore {
   }
 
   fetch({ startMs, deleteIds }: Parameters<TakeoverStore['fetch']>[0]): Promise<DigestOfPartition[]> {
-    [this.#fetched, this.#appliedIds] = [this.#claimed.get(startMs) ?? [], new Set(deleteIds)];
+    this.#fetched = this.#claimed.get(startMs) ?? [];
+    this.#appliedIds = new Set(deleteIds);
     return this.#slowly(() => this.#digestsOf(this.#fetched));
   }
 
@@ -100,6 +101,7 @@ export class ModelTakeover implements TakeoverStore {
   }
 
   async release(): Promise<void> {
-    [this.#claimed, this.#fetched] = [new Map(), []];
+    this.#claimed = new Map();
+    this.#fetched = [];
   }
 }

@@ -26,7 +26,9 @@ async function wrongValues(stage: Stage) {
 async function correctedWithoutFirst(...[seed, plant]: Parameters<Case>) {
   const stage = await Stage.set(seed, plant, 3);
   const { cluster } = stage;
-  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
   const { remove, correct } = await wrongValues(stage);
   stage.split(a);
   await stage.finish(remove(a));
@@ -86,7 +88,9 @@ export const wipedAndJoinedUninformed: Case = async (seed, plant) => {
 export const refusedButHeard: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 3);
   const { cluster } = stage;
-  const [a, b, c] = [stage.owner(0), stage.owner(1), stage.owner(2)];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
+  const c = stage.owner(2);
   const { remove, correct } = await wrongValues(stage);
   stage.split(c);
   cluster.network.cut(b, a);
@@ -104,7 +108,8 @@ export const refusedButHeard: Case = async (seed, plant) => {
 export const savedAndUntold: Case = async (seed, plant) => {
   const stage = await Stage.set(seed, plant, 3);
   const { cluster } = stage;
-  const [a, b] = [stage.owner(0), stage.owner(1)];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
   const { remove, correct } = await wrongValues(stage);
   stage.split(a);
   void remove(a);

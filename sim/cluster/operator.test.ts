@@ -9,7 +9,8 @@ import { lastWindow, series, Stage } from './stage.ts';
 test('a refused delete that no other node has heard of never takes effect', async () => {
   const stage = await Stage.set(1, undefined, 3);
   const { cluster } = stage;
-  const [a, b] = [stage.owner(0), stage.owner(1)];
+  const a = stage.owner(0);
+  const b = stage.owner(1);
   stage.split(a);
   assert.equal(await stage.finish(cluster.delete([series], stage.node(a), lastWindow(stage).range)), false);
   cluster.network.heal();

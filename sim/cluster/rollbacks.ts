@@ -17,7 +17,8 @@ const hasThreeMembers = (disk: ModelDisk): boolean => (clusterStateOf(disk)?.act
 
 /** Whether the owner of a disk has saved that it has seen more of the store than the snapshot has. */
 function wouldNotice({ states }: ModelDisk, { storeId, position }: ModelDisk): boolean {
-  const [seen, saved] = [new SeenLives(decisions), states.get('lives')];
+  const seen = new SeenLives(decisions);
+  const saved = states.get('lives');
   if (saved) seen.load(saved);
   return !seen.note(storeId, { id: -1, startPosition: position, position });
 }

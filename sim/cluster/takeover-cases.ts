@@ -12,7 +12,8 @@ import { type Case, series, Stage } from './stage.ts';
 export async function stageOfTakeover(seed: number, plant?: Plant) {
   const stage = await Stage.set(seed, { ...plant, hasBucket: true }, 3);
   const { cluster } = stage;
-  const [a, replaced] = [stage.owner(0), stage.owner(2)];
+  const a = stage.owner(0);
+  const replaced = stage.owner(2);
   const fromMs = (Math.floor(cluster.nowMs / pieceWindowMs) - 1) * pieceWindowMs;
   const samples = Array.from({ length: 4 * seriesCount }, (_, index) => ({
     ...cluster.newSample(index % seriesCount),

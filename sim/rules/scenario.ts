@@ -84,7 +84,8 @@ export async function runRuleScenario(seed: number, plant: RulePlant = {}): Prom
     const lengthMs = random.below(random.below(2) === 0 ? 15 * secondMs : 90 * secondMs + 2 * intervalMs);
     let calmMs = 0;
     if (!site.takesWrites) {
-      const [fromMs, untilMs] = [nowMs(), nowMs() + lengthMs];
+      const fromMs = nowMs();
+      const untilMs = nowMs() + lengthMs;
       // A sender that comes after the hold is only harmless if its series show no old value.
       const looksBack = random.below(2) === 0;
       const delayMs = looksBack ? 0 : Math.max(0, lengthMs - 30 * secondMs - intervalMs);

@@ -61,7 +61,9 @@ export async function runScrapeScenario(seed: number, plant: ScrapePlant = {}) {
   const disturb = async (): Promise<void> => {
     await sleep(clock, (2 + 2 * random.float()) * intervalMs);
     if (clock.nowMs() > run.toMs - 4 * intervalMs) return;
-    const [kind, first, durationMs] = [choose(kinds), choose(site.members), 4 * random.float() * intervalMs];
+    const kind = choose(kinds);
+    const first = choose(site.members);
+    const durationMs = 4 * random.float() * intervalMs;
     const members = random.below(3) === 0 ? site.members.filter(({ zone }) => zone === first.zone) : [first];
     incidents.push({
       kind,

@@ -155,7 +155,8 @@ export class SimMember {
         tell: (messages) => {
           counts.messages += messages.size;
           for (const { name, process } of this.#reachable) {
-            const [sentMs, askedMs] = [clock.nowMs(), world.nowMs];
+            const sentMs = clock.nowMs();
+            const askedMs = world.nowMs;
             process?.clock.setTimer(1 + 20 * world.random.float(), () => {
               process.clocks.note(this.name, sentMs);
               const answeredMs = process.clock.nowMs();

@@ -26,7 +26,8 @@ export function writtenSamples(request: Uint8Array): WrittenSample[] {
   return [...fieldsOf(FieldReader.of(request), 1)].flatMap((series) =>
     Array.from(fieldsOf(series, 2), (sample) => {
       const isStale = sample.rawText().startsWith(staleField);
-      let [value, timeMs] = [0, 0];
+      let value = 0;
+      let timeMs = 0;
       while (sample.next()) {
         if (sample.field === 1) value = sample.double();
         else timeMs = Number(sample.integer());

@@ -53,7 +53,9 @@ export class BrowserLogIns {
   /** Undefined unless browsers can log in at a provider. */
   atProvider(site: Site): ProviderLogIn | undefined {
     const { signOn, config, isWithinRate, onRefused } = this.#sources;
-    const [{ loaded }, { oidc }, { url, isSecure }] = [signOn, config(), site];
+    const { loaded } = signOn;
+    const { oidc } = config();
+    const { url, isSecure } = site;
     if (!loaded || !oidc?.login || !url) return undefined;
     // It never comes from the header Host, which the sender of a request chooses.
     const callback = { url: new URL('oidc-callback', url), isSecure };

@@ -78,9 +78,11 @@ export function backfillHandler(
     const parameters = await readChangeParameters(request, { once: ['rule', 'position', 'start', 'end', 'mode'] });
     const numbers = await loadNumbers();
     const time = (name: string): number => optionalTimeParameter({ numbers }, { parameters }, name, Number.NaN);
-    const [startMs, wantedEndMs] = [time('start'), time('end')];
+    const startMs = time('start');
+    const wantedEndMs = time('end');
     const endMs = Math.min(wantedEndMs, nowMs());
-    const [rule, position] = [parameters.get('rule'), parameters.integer('position', 0, 'position must be a number')];
+    const rule = parameters.get('rule');
+    const position = parameters.integer('position', 0, 'position must be a number');
     if (rule === '' || Number.isNaN(startMs + endMs))
       throw new ApiError('bad_data', 'the parameters rule, start and end are required');
     const mode = modes.find((each) => each === (parameters.get('mode') || 'fill'));

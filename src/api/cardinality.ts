@@ -114,7 +114,8 @@ function metricRows(tallies: Tallies, shown: Shown): object[] {
 }
 
 function summary(tallies: Tallies, shown: Shown): object {
-  const [{ now, before }, { label }] = [tallies, shown];
+  const { now, before } = tallies;
+  const { label } = shown;
   const labelNames = [...now.labelNames].filter((name) => name !== metricNameLabel);
   const pairs = Iterator.from(label === '' ? labelNames : [label]).flatMap((name) =>
     Iterator.from(now.valuesOf(name)).map((value) => ({ name, value })),

@@ -33,7 +33,8 @@ export async function countSamples(
   const readAll = async (selectors: SeriesRequest['selectors'], wanted: readonly Labels[]): Promise<CountedSamples> => {
     const requests = selectors.map((matchers) => ({ matchers, startMs, endMs }));
     // Several selectors may find the same series, and also series that are not in the sample.
-    const [sampled, counted] = [new LabelsSet(), new LabelsSet()];
+    const sampled = new LabelsSet();
+    const counted = new LabelsSet();
     for (const labels of wanted) sampled.add(labels);
     let samplesCount = 0;
     for (const selection of await view.ofEachServer.select(requests, control)) {

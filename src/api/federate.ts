@@ -160,7 +160,8 @@ function familiesOf(
     a.name === b.name && a.type === b.type ? 0 : compareUtf8(a.name, b.name) || compareUtf8(a.type, b.type);
   const shown = found.filter(({ hasText }) => hasText || kind === 'protobuf');
   sortChecked(shown, compare, check);
-  const [known, texts]: [string[], string[]] = [[], []];
+  const known: string[] = [];
+  const texts: string[] = [];
   // Neighbours mostly have the same label names at the same places.
   const escapedAt = (name: string, at: number): string => {
     if (known[at] !== name) [known[at], texts[at]] = [name, escapeName(name, escaping)];

@@ -67,7 +67,8 @@ export function metadataHandler(
 
 /** The same for the metrics of which the view has series. */
 export async function answerMetadata(context: QueryContext, call: ApiCall): Promise<AnswerChunks> {
-  const [limit, metric] = [limitOf(call.parameters), call.parameters.get('metric')];
+  const limit = limitOf(call.parameters);
+  const metric = call.parameters.get('metric');
   const ofFamily = patternOf([metric, ...typesBySuffix.keys().map((suffix) => `${metric}_${suffix}`)]);
   const selectors = metric === '' ? [] : [[new Matcher(metricNameLabel, '=~', ofFamily)]];
   const request = { selectors, startMs: Number.MIN_SAFE_INTEGER, endMs: Number.MAX_SAFE_INTEGER };

@@ -43,7 +43,8 @@ export async function answerRetentionPreview(context: QueryContext, call: ApiCal
 }
 
 function matchersOf({ parse }: QueryContext, { parameters }: ApiCall): Matcher[] {
-  const [match, tenant] = [parameters.get('match'), parameters.get('tenant')];
+  const match = parameters.get('match');
+  const tenant = parameters.get('tenant');
   if (tenant !== '' && !isTenantName(tenant)) throw invalidParameter('tenant', tenantNameExpected);
   try {
     return [
@@ -57,7 +58,8 @@ function matchersOf({ parse }: QueryContext, { parameters }: ApiCall): Matcher[]
 
 /** The start of the first day (UTC) that has a sample. It halves the range, and asks only for one series each time. */
 async function firstDayMs({ view }: QueryContext, asked: SeriesRequest, control: QueryControl): Promise<number> {
-  let [first, last] = [Math.floor(asked.startMs / dayMs), Math.floor(asked.endMs / dayMs)];
+  let first = Math.floor(asked.startMs / dayMs);
+  let last = Math.floor(asked.endMs / dayMs);
   while (first < last) {
     const middle = Math.floor((first + last) / 2);
     const request = { ...asked, startMs: first * dayMs, endMs: (middle + 1) * dayMs - 1, limit: 1 };

@@ -65,7 +65,8 @@ function unite({ gathered, tenants }: RuleStateCall): RuleReport & { readonly wa
   for (const { node, groups: told } of all) {
     for (const group of told) {
       const known = groups.get(keyOf(group));
-      const [ms, knownMs] = [Date.parse(group.lastEvaluation), Date.parse(known?.lastEvaluation ?? '')];
+      const ms = Date.parse(group.lastEvaluation);
+      const knownMs = Date.parse(known?.lastEvaluation ?? '');
       // A member may not have heard of a change yet.
       const isBetter =
         known && ms > 0 && (known === group || ms > knownMs) && definitionOf(known) === definitionOf(group);

@@ -99,7 +99,8 @@ class Inquiry {
 
 async function targets(inquiry: Inquiry): Promise<HttpAnswer> {
   const pool = inquiry.parameters.get('scrapePool');
-  const [search, health] = [inquiry.parameters.search(), inquiry.parameters.get('health')];
+  const search = inquiry.parameters.search();
+  const health = inquiry.parameters.get('health');
   if (!['', 'up', 'down', 'unknown'].includes(health)) throw invalidParameter('health', 'expected up, down or unknown');
   const shows = (kind: string): boolean => ['', 'any', kind].includes(inquiry.parameters.get('state').toLowerCase());
   const [active, dropped, jobs] = await Promise.all([
@@ -169,7 +170,8 @@ export function targetHandlers(ask: AskMembers, checkSelector: (text: string) =>
       return inquiry.answer(`[${rows.join()}]`);
     }),
     metadata: handler(async (inquiry) => {
-      const [metric, match] = [inquiry.parameters.get('metric'), inquiry.parameters.get('match_target')];
+      const metric = inquiry.parameters.get('metric');
+      const match = inquiry.parameters.get('match_target');
       const limit = inquiry.parameters.integer('limit', -1, 'limit must be a number');
       if (match)
         await checkSelector(match).catch((error: unknown) => Promise.reject(invalidParameter('match_target', error)));

@@ -69,7 +69,8 @@ export function interfacePageHandler(files: InterfaceFiles): HttpHandler {
 /** The parameters of the route are the parts of the path below /docs/. `scripts/build-manual.mjs` describes the two files. */
 export function manualHandler(files: InterfaceFiles): HttpHandler {
   return async (request) => {
-    const [listed, all] = [files.get('manual.json'), files.get('manual.bin')];
+    const listed = files.get('manual.json');
+    const all = files.get('manual.bin');
     if (!listed || !all) return notBuilt;
     const path = Object.values(request.parameters).join('/') || 'README.md';
     const index = JSON.parse(new TextDecoder().decode(listed)) as [path: string, start: number, end: number][];

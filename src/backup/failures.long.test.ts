@@ -75,7 +75,8 @@ const clientOf = ({ origin, objects }: Scene): SimObjectStore => new SimObjectSt
 /** A client that stops before the first operation that matches, until it is told to resume. */
 function pausing(scene: Scene, matches: (operation: ObjectOperation) => boolean) {
   const client = clientOf(scene);
-  const [paused, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const paused = Promise.withResolvers<void>();
+  const resumed = Promise.withResolvers<void>();
   client.onOperation = (operation) => {
     if (!matches(operation)) return undefined;
     paused.resolve();

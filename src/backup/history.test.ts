@@ -85,7 +85,8 @@ test("the store's clock puts lists of release 0.3.0 in order", async () => {
 
 test('after one backup from the future, no other goes earlier than without it, and in the end the same are left', async () => {
   const rule = { allMs: dayMs, dailyMs: 10 * dayMs, monthlyMs: 0 };
-  const [right, wrong] = [new Scene(), new Scene('of the node')];
+  const right = new Scene();
+  const wrong = new Scene('of the node');
   const timesOf = async (scene: Scene): Promise<string[]> => (await scene.order()).map((name) => name.slice(0, 11));
   for (let run = 0; run < 30; run++) {
     await right.backUp({ afterMs: dayMs });

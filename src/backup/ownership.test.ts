@@ -58,7 +58,8 @@ test('two first runs of one node, at any distance, refuse neither', async () => 
 });
 
 test('a clone is refused once its original has made a backup, and the original once the clone has taken over', async () => {
-  const [original, clone] = [new TestOrigin().fill([0]), new TestOrigin().fill([0])];
+  const original = new TestOrigin().fill([0]);
+  const clone = new TestOrigin().fill([0]);
   const objects = new SimObjectStore(original);
   original.runsCount = 0;
   await original.backUp(objects);
@@ -108,7 +109,8 @@ test('in a locked bucket, runs are continued and finished, and a prune removes w
 });
 
 test('a locked bucket is taken over, and back, also after its lock was lifted', async () => {
-  const [first, second] = [new TestOrigin(), new TestOrigin()];
+  const first = new TestOrigin();
+  const second = new TestOrigin();
   second.id = 'b'.repeat(32);
   const objects = lockedBucket(first, Infinity);
   await first.backUp(objects);

@@ -68,7 +68,8 @@ export async function pruneBackups(objects: ObjectStore, rule: KeepRule, isTrial
     const path = /^(pieces\/[^/]+\/[\da-f]{32})\/[^/]+$/.exec(object.key)?.[1];
     if (path !== undefined && !named.has(path) && isOutlived(object, newest)) unnamed.push(object);
   }
-  let [objectsCount, sizeBytes] = [0, 0];
+  let objectsCount = 0;
+  let sizeBytes = 0;
   for (const object of unnamed) {
     if (await remove(object.key)) [objectsCount, sizeBytes] = [objectsCount + 1, sizeBytes + object.sizeBytes];
   }

@@ -220,7 +220,8 @@ test('a prune keeps all recent backups, the last of each day and of each month, 
 
 test('own metrics that are stored during a comparison are not a difference', async () => {
   for (const writesCount of [1, Infinity]) {
-    const [still, running] = [new TestOrigin().fill([3]), new TestOrigin().fill([3])];
+    const still = new TestOrigin().fill([3]);
+    const running = new TestOrigin().fill([3]);
     let storedCount = 0;
     const store = (): void => running.set({ __name__: 'up', job: 'timbala' }, running.time - ++storedCount, 1);
     store();

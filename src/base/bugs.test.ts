@@ -49,7 +49,9 @@ test('bad input, a missing file and a lack of memory are not, whatever their cla
 test('a bug is reported once, however many handlers it passes, and each goes on', async () => {
   const found: Error[] = [];
   using _ = onBug((each) => found.push(each));
-  const [bug, other, outage] = [new TypeError('one'), new RangeError('two'), new Error('away')];
+  const bug = new TypeError('one');
+  const other = new RangeError('two');
+  const outage = new Error('away');
   assert.equal(await Promise.reject(bug).catch(reportIfBug), undefined);
   assert.equal(await Promise.reject(bug).catch(fallBackTo(7)), 7);
   assert.equal((await settleAll([Promise.reject(outage), Promise.reject(other), 3])).length, 3);

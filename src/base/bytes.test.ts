@@ -38,7 +38,8 @@ test('a range of any length is appended, also where the buffer must grow', () =>
 test('content that is written before its length has the bytes of a string', () => {
   for (const length of [0, 1, 127, 128, 16_383, 16_384, 2 ** 21]) {
     const text = 'abc'.repeat(length).slice(0, length);
-    const [inPlace, plain] = [new ByteWriter(1), new ByteWriter()];
+    const inPlace = new ByteWriter(1);
+    const plain = new ByteWriter();
     const start = inPlace.beginSized();
     inPlace.bytes(Buffer.from(text));
     inPlace.endSized(start);

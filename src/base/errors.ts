@@ -67,7 +67,8 @@ export function errorMessage(thrown: unknown): string {
 export function errorFields(thrown: unknown): ErrorFields {
   const error = firstError(thrown);
   if (error instanceof TimbalaError) return error.fields;
-  const [message, prefix] = [errorMessage(error), `${codeOf(error)}: `];
+  const message = errorMessage(error);
+  const prefix = `${codeOf(error)}: `;
   return { what: message.startsWith(prefix) ? message.slice(prefix.length) : message };
 }
 

@@ -294,7 +294,8 @@ const backupOf = (options: CommandOptions): NamedBackup => ({
 });
 
 function timeOf(options: CommandOptions): ChosenTime {
-  const [startMs = -Infinity, endMs = Infinity] = [timeOption(options, 'start'), timeOption(options, 'end')];
+  const startMs = timeOption(options, 'start') ?? -Infinity;
+  const endMs = timeOption(options, 'end') ?? Infinity;
   if (endMs < startMs) throw options.refuse('--end is before --start');
   return { startMs, endMs };
 }
@@ -314,7 +315,9 @@ function transferOf(
 
 /** Undefined if no document is named. */
 function documentsOf(options: CommandOptions): DocumentsAction | undefined {
-  const [names, isPrinted, isConfirmed] = [options.all('document'), options.has('print'), options.has('yes')];
+  const names = options.all('document');
+  const isPrinted = options.has('print');
+  const isConfirmed = options.has('yes');
   if (names.length === 0) {
     if (isPrinted || isConfirmed) throw options.refuse(`--${isPrinted ? 'print' : 'yes'} needs --document`);
     return undefined;

@@ -119,7 +119,8 @@ export function parseClusterCommand(argv: readonly string[], environment: Enviro
   const given = new CommandOptions(rest, table, clusterUsage, environment);
   if (given.words.length !== Number(action === 'remove')) throw given.refuse(argv.join(' '));
   const [node = ''] = given.words;
-  const [isForced, waitText] = [given.has('force'), given.one('wait')];
+  const isForced = given.has('force');
+  const waitText = given.one('wait');
   return {
     kind: 'cluster',
     action,

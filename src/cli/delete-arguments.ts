@@ -30,7 +30,8 @@ export const parseDeleteCommand = parserOf<DeleteCommand>({
   hasHelpWord: true,
   parse(given) {
     if (given.words.length === 0) throw given.refuse('no selector is named');
-    const [startMs, endMs] = [timeOption(given, 'start'), timeOption(given, 'end')];
+    const startMs = timeOption(given, 'start');
+    const endMs = timeOption(given, 'end');
     if ((startMs ?? -Infinity) > (endMs ?? Infinity)) throw given.refuse('--end is before --start');
     return {
       kind: 'delete',

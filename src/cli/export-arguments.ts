@@ -42,7 +42,8 @@ export const parseExportCommand = parserOf<ExportCommand>({
     partial: ['', 'exports the rest if nodes are down, data is damaged, or the format cannot hold histograms'],
   },
   parse(options) {
-    const [startMs, endMs] = [timeOption(options, 'start'), timeOption(options, 'end')];
+    const startMs = timeOption(options, 'start');
+    const endMs = timeOption(options, 'end');
     const output = options.one('output');
     const format = options.choice('format', formatNames) ?? formatOf(output);
     if (!format) throw options.refuse(`the format is missing: --format=${formatNames.join('|')}`);

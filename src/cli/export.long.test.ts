@@ -91,7 +91,8 @@ test('an export can be imported into another node, whose export is the same', as
   await fill(source);
   for (const name of ['all.om', 'all.jsonl.gz', 'all.csv']) {
     const target = await start(t);
-    const [first, second] = [commands.path(name), commands.path(`again-${name}`)];
+    const first = commands.path(name);
+    const second = commands.path(`again-${name}`);
     const lostCount = name === 'all.jsonl.gz' ? 0 : 30;
     const samples = (8_000 - lostCount).toLocaleString('en');
     const told = await commands.run(source, 'export', `--output=${first}`, beforeOwn);
@@ -121,7 +122,8 @@ test('selectors and times restrict the export', async (t) => {
   await fill(node);
   const output = commands.path('some.jsonl.gz');
   const some = ['load{host="\\"h1\\""}', 'other_20', 'load{host=~".h1."}'];
-  const [from, to] = ['--start=2024-01-01T00:01:00Z', `--end=${startMs / 1000 + 75}`];
+  const from = '--start=2024-01-01T00:01:00Z';
+  const to = `--end=${startMs / 1000 + 75}`;
   assert.match(await commands.run(node, 'export', ...some, `--output=${output}`, from, to), /^Exported: 2 samples/);
   const lines = gunzipSync(readFileSync(output)).toString().trim().split('\n');
   assert.deepEqual(
@@ -261,7 +263,8 @@ test('an export that would leave out histograms needs --partial, and leaves no f
   const commands = new Commands(t);
   const node = await start(t);
   const builder = new WriteRequestBuilder();
-  const [one, none] = [Float64Array.of(startMs), new Float64Array()];
+  const one = Float64Array.of(startMs);
+  const none = new Float64Array();
   builder.addSeries(encodeLabelFields([['__name__', 'a']]), one, one);
   builder.addSeries(encodeLabelFields([['__name__', 'b']]), none, none, 0, 0, [
     encodeHistogramMessage(histogramOf([1, 2], false), startMs),

@@ -28,8 +28,10 @@ export const parseForwardCommand = parserOf<ForwardCommand>({
     'http-addr': httpAddressOption,
   },
   parse(options) {
-    const [[name, ...selectors], configFile] = [options.words, options.one('config-file')];
-    const [startMs, endMs] = [timeOption(options, 'start'), timeOption(options, 'end')];
+    const [name, ...selectors] = options.words;
+    const configFile = options.one('config-file');
+    const startMs = timeOption(options, 'start');
+    const endMs = timeOption(options, 'end');
     if (!name) throw options.refuse('NAME is missing');
     const isDismissal = options.has('dismiss');
     if (selectors.length === 0 && !isDismissal)

@@ -190,7 +190,8 @@ const noisyCount = 7000 * 30;
 
 /** A part grows by tiles of some thousand series, so little room cuts this block into several pieces. */
 function noisyBlock(): Disk {
-  const [disk, random] = [new SimDisk(), new SeededRandom(1)];
+  const disk = new SimDisk();
+  const random = new SeededRandom(1);
   const samples = (): TestSample[] =>
     Array.from({ length: 30 }, (_, i) => [windowStartMs + 8 * i * hourMs, random.float()]);
   const series = Array.from(
@@ -219,7 +220,8 @@ test('the pieces of one import are not merged, and the audit log has the import'
 });
 
 test('an import that ended within a window goes on after the last series that is stored', async (t) => {
-  const [target, disk] = [await Target.start(t, 1), noisyBlock()];
+  const target = await Target.start(t, 1);
+  const disk = noisyBlock();
   const broken = await target.import(disk, 'admin', 'shop', (machine) => ({
     ...littleRoom(machine),
     spawn() {
@@ -241,7 +243,9 @@ test('an import that ended within a window goes on after the last series that is
 });
 
 test('a window that has other samples in one day goes as pieces in all other days, and the difference is told', async (t) => {
-  const [target, disk, other] = [await Target.start(t, 1), noisyBlock(), new SimDisk()];
+  const target = await Target.start(t, 1);
+  const disk = noisyBlock();
+  const other = new SimDisk();
   const timeMs = windowStartMs + 9 * dayMs;
   const series = [[{ __name__: 'noise', id: '0' }, floatChunk([[timeMs, 2]])]] as const;
   putBlock(other, { startMs: timeMs, endMs: timeMs + hourMs, series });
@@ -283,7 +287,8 @@ test('an import through a member that has left ends with the advice to ask anoth
 });
 
 test('while a member is away, blocks go by remote write, and the command says why', async (t) => {
-  const [target, disk] = [await Target.start(t, 3), new SimDisk()];
+  const target = await Target.start(t, 3);
+  const disk = new SimDisk();
   const series = [[{ __name__: 'load' }, floatChunk([[windowStartMs, 2]])]] as const;
   putBlock(disk, { startMs: windowStartMs, endMs: windowStartMs + hourMs, series });
   await target.nodes[2]?.node.close();

@@ -64,11 +64,9 @@ test('a block that somebody has added does not hide the samples of the WAL', asy
 
 test('deletes in the WAL hold, and a reference may pass to another series', async (t) => {
   const source = await Source.start(t);
-  const [a, b, c] = [
-    { ...load, id: 'a' },
-    { ...load, id: 'b' },
-    { ...load, id: 'c' },
-  ];
+  const a = { ...load, id: 'a' };
+  const b = { ...load, id: 'b' };
+  const c = { ...load, id: 'c' };
   source.segment('wal/00000000', series(1, a), series(2, b), floats(1, at(1, 2, 3, 4)), floats(2, at(1)));
   source.segment(
     'wal/00000001',
@@ -157,7 +155,8 @@ test('a WAL may end within a record, but damage and gaps are named, and the rest
 
 test('a Prometheus may merge blocks and cut its WAL while the import runs', async (t) => {
   const source = await Source.start(t);
-  const [first, second] = [source.block(0, 10), source.block(10, 20)];
+  const first = source.block(0, 10);
+  const second = source.block(10, 20);
   source.segment('wal/00000000', series(1, load), floats(1, at(20)));
   source.onText = (text) => {
     if (!text.startsWith(`block ${first}`)) return;
@@ -397,7 +396,9 @@ test('a bucket that stops answering ends the import without a report of damage, 
   const source = await Source.start(t);
   // Blocks of one window of the catalog are finished together.
   const longAgo = -100 * 86_400;
-  const [, second] = [source.block(longAgo, longAgo + 10), source.block(10, 20), source.block(20, 30)];
+  source.block(longAgo, longAgo + 10);
+  const second = source.block(10, 20);
+  source.block(20, 30);
   const bucket = await source.moveToBucket();
   bucket.onOperation = ({ key }) => {
     if (key === `${second}/chunks/000001`) throw new TimbalaError('OBJECTS_FAILED', 'no answer');
@@ -412,7 +413,8 @@ test('a bucket that stops answering ends the import without a report of damage, 
 
 test('a compactor may merge the blocks of a bucket while the import runs', async (t) => {
   const source = await Source.start(t);
-  const [first, second] = [source.block(0, 10), source.block(10, 20)];
+  const first = source.block(0, 10);
+  const second = source.block(10, 20);
   const bucket = await source.moveToBucket();
   source.block(0, 20, { series: [[load, floatChunk(at(0, 10))]], meta: { compaction: { sources: [first, second] } } });
   bucket.onOperation = async ({ key }) => {

@@ -142,7 +142,8 @@ async function transfer(from: TestNode, to: TestNode, format: string): Promise<s
   );
   const importing = parseArguments(['import', 'x', `--http-addr=${to.url}`], {});
   assert.ok(exporting.kind === 'export' && importing.kind === 'import');
-  let [told, written] = ['', ''];
+  let told = '';
+  let written = '';
   const disk = new SimDisk();
   const ports = { clock: new SystemClock(), isTerminal: false, tell: () => {}, print: () => {} };
   await runExportCommand(exporting, {

@@ -139,11 +139,13 @@ export function parseRuleCommand(
 
 function commandOf(action: RuleAction, options: CommandOptions): RuleCommand {
   const { words } = actions[action];
-  const [wantedCount, givenCount] = [words.split(' ').filter(Boolean).length, options.words.length];
+  const wantedCount = words.split(' ').filter(Boolean).length;
+  const givenCount = options.words.length;
   if (givenCount < wantedCount) throw options.refuse(`${words} is missing`);
   if (givenCount > wantedCount && !words.endsWith('…'))
     throw options.refuse(`${options.words[wantedCount]} is one argument too many`);
-  const [startMs, endMs] = [timeOption(options, 'start'), timeOption(options, 'end')];
+  const startMs = timeOption(options, 'start');
+  const endMs = timeOption(options, 'end');
   const refusal = featuresRefusal(options.all('enable-feature').join());
   if (refusal !== undefined) throw options.refuse(`--enable-feature: ${refusal}`);
   if (action === 'rules backfill' && startMs === undefined) throw options.refuse('--start is missing');

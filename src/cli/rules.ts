@@ -97,7 +97,8 @@ async function checkConfig({ words: [path = ''], options }: RuleCommand, ports: 
   });
   if (mistake) throw mistake;
   const { settings, notes } = file;
-  const [{ ruleFiles = [] }, { scraping, forward }] = [settings.rules, settings];
+  const { ruleFiles = [] } = settings.rules;
+  const { scraping, forward } = settings;
   const unusable = [...scraping.unusable, ...forward.unusable];
   if (unusable.length > 0) throw new TimbalaError('CONFIG_FILE', unusable.join('\n'));
   const jobs = isScraping ? `${count(scraping.jobs.length, 'job')}, ` : '';

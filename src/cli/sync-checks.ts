@@ -32,7 +32,8 @@ export async function demandMirror(
   const { origin, tenant } = command;
   if (command.action !== 'sync' || command.isMirror || typeof origin !== 'string') return;
   try {
-    const [source, destination] = [await tenantNode({ httpAddress: origin, tenant }), await tenantNode(command)];
+    const source = await tenantNode({ httpAddress: origin, tenant });
+    const destination = await tenantNode(command);
     const sites = await sitesOf(source, destination);
     const lacking = await unstoredLabels(sites, selectors, command);
     const twins = lacking.size > 0 ? undefined : await findTwins(sites, selectors, clock.nowMs());
@@ -165,7 +166,8 @@ async function seriesAt(
 /** A sync copies no tokens, and a second site is of little use if it refuses the clients of the first. */
 export async function tellOfTokens(origin: SpanOrigin, destination: SpanOrigin, { tell }: BackupPorts): Promise<void> {
   const [ours, theirs] = await Promise.all([documentsOf(origin), documentsOf(destination)]).catch(fallBackTo([[], []]));
-  const [wanted, held] = [tokensIn(ours), tokensIn(theirs)];
+  const wanted = tokensIn(ours);
+  const held = tokensIn(theirs);
   const isHeld = (token: StoredToken): boolean => held.some((other) => JSON.stringify(other) === JSON.stringify(token));
   const lacking = wanted.filter((token) => !isHeld(token)).map(({ name }) => name);
   const revoked = ours.flatMap(

@@ -30,7 +30,8 @@ export function timeOption(options: CommandOptions, name: string): number | unde
 export function demandCertainRange(options: CommandOptions, nowMs: number): void {
   for (const name of Object.keys(rangeOptions)) {
     if (options.all(name).length > 1) throw options.refuse(`--${name} is given twice`);
-    const [text, timeMs] = [options.one(name), timeOption(options, name)];
+    const text = options.one(name);
+    const timeMs = timeOption(options, name);
     if (timeMs === undefined || Number.isNaN(Number(text))) continue;
     if (timeMs >= tenDigitsFromMs && timeMs <= nowMs + yearMs) continue;
     throw options.refuse(

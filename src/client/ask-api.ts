@@ -19,7 +19,8 @@ export async function askApi<Data>(
     body: Buffer.from(isForm ? body.toString() : JSON.stringify(body)),
   };
   const answer = await askNode(node, `/api/v1/${path}`, posted);
-  const [status, text] = [answer.status, answer.body.toString()];
+  const status = answer.status;
+  const text = answer.body.toString();
   if (status === 204) return undefined as Data;
   if (status === 200 && text.startsWith('{"status":"success"')) return (JSON.parse(text) as { data: Data }).data;
   const failure = answerFailure(node, status, status === 200 ? 'is not a response from a Timbala node' : text, role);

@@ -10,7 +10,8 @@ const headerOf = (query: string, pair: string, environment: Record<string, strin
   credentialsOf(new URL(`http://node/${query}`), pair, environment)?.authorization();
 
 test('a token comes from a variable or a file, and the address wins over both', () => {
-  const [file, other] = [scratch.write('token', '\uFEFFof.a.file\r\n'), scratch.write('other', 'Bearer other\n')];
+  const file = scratch.write('token', '\uFEFFof.a.file\r\n');
+  const other = scratch.write('other', 'Bearer other\n');
   assert.equal(headerOf('', ':', { TIMBALA_TOKEN: '', TIMBALA_TOKEN_FILE: '' }), undefined);
   assert.equal(headerOf('', ':', { TIMBALA_TOKEN: 'given' }), 'Bearer given');
   assert.equal(headerOf('', ':', { TIMBALA_TOKEN_FILE: file }), 'Bearer of.a.file');

@@ -43,7 +43,8 @@ const ofTokenFile = (path: string, namedBy: string): Credentials => ofToken(path
 /** Throws GOSSIP_KEY. */
 function ofKeyFile(path: string, namedBy: string): Credentials {
   const keys = keysIn(readNamed(path, namedBy), path);
-  const [credentials, clock] = [new KeyCredentials(new NodeHashes(), () => keys), new SystemClock()];
+  const credentials = new KeyCredentials(new NodeHashes(), () => keys);
+  const clock = new SystemClock();
   return { kind: 'key', source: path, authorization: () => `Bearer ${credentials.make(clock.nowMs())}` };
 }
 
@@ -57,7 +58,8 @@ export function credentialsOf(url: URL, pair: string, environment: Environment):
     throw mistake('the address of the node has both a password and token_file; give only one');
   if (named !== null) return ofTokenFile(named, 'token_file');
   if (pair !== ':') return { kind: 'password', authorization: () => `Basic ${Buffer.from(pair).toString('base64')}` };
-  const [text, path] = [environment[tokenVariables.text], environment[tokenVariables.file]];
+  const text = environment[tokenVariables.text];
+  const path = environment[tokenVariables.file];
   if (text && path) throw mistake(`both ${tokenVariables.text} and ${tokenVariables.file} are set; set only one`);
   if (path) return ofTokenFile(path, tokenVariables.file);
   if (text) return ofToken(tokenVariables.text, () => text);

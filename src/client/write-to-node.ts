@@ -109,7 +109,8 @@ export async function isEmptyAtNode(
   { startMs, endMs }: HalfOpenRange,
 ): Promise<boolean> {
   const texts = matchers.map(({ name, operator, value }) => JSON.stringify(name) + operator + JSON.stringify(value));
-  const [start, end] = [String(startMs / secondMs), String((endMs - 1) / secondMs)];
+  const start = String(startMs / secondMs);
+  const end = String((endMs - 1) / secondMs);
   const form = new URLSearchParams({ 'match[]': `{${texts.join()}}`, start, end, limit: '1' });
   const answer = await tryNode(node, `/api/v1/series?${form}`, {});
   return !('reason' in answer) && answer.body.toString() === '{"status":"success","data":[]}';

@@ -23,7 +23,8 @@ export function refuseUnevenZone(
 ): void {
   if (others.every(({ zone }) => zone === entry.zone)) return;
   const placement = place(placedOf([...others, entry]), undefined);
-  let [ownCount, othersCount] = [0, 0];
+  let ownCount = 0;
+  let othersCount = 0;
   for (let partition = 0; partition < partitionsCount; partition++) {
     for (const { name } of placement.owners(partition)) {
       if (name === entry.name) ownCount++;

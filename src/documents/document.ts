@@ -65,7 +65,10 @@ export function decodeDocuments(bytes: Uint8Array): ClusterDocument[] {
   }
   const documents: ClusterDocument[] = [];
   while (reader.remaining > 0) {
-    const [name, version, isFromFile, text] = [reader.string(), reader.uvarint(), reader.u8() > 0, reader.string()];
+    const name = reader.string();
+    const version = reader.uvarint();
+    const isFromFile = reader.u8() > 0;
+    const text = reader.string();
     const recordedNames: string[] = [];
     for (let count = reader.uvarint(); count > 0; count--) recordedNames.push(reader.string());
     documents.push(documentOf({ name, text, isFromFile, recordedNames }, version));

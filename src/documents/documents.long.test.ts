@@ -18,7 +18,8 @@ const publish = (documents: DocumentSet, ...texts: string[]): Promise<void> =>
   );
 
 test('changes at two nodes at once come to one result, and a removed document does not come back', async () => {
-  const [a, b] = [newSet(), newSet()];
+  const a = newSet();
+  const b = newSet();
   await a.change(() => [change('g', 'one'), change('gone', 'old')]);
   await b.merge(a.all);
   const earlier = b.all;
@@ -48,7 +49,8 @@ test('a change that is too large, or that the disk refuses, changes nothing', as
 });
 
 test("a member's files count when they change, but not when it starts or joins with old ones", async () => {
-  const [a, b] = [newSet(), newSet()];
+  const a = newSet();
+  const b = newSet();
   await a.change(() => [change('g', 'api')]);
   await publish(a, 'old');
   await b.merge(a.all);

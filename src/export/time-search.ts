@@ -13,7 +13,8 @@ export async function searchTime(
   guessMs: number,
   holds: (timeMs: number) => Promise<boolean>,
 ): Promise<number> {
-  let [before, after] = [from, to];
+  let before = from;
+  let after = to;
   let triedMs = Math.min(Math.max(guessMs, from + precisionMs), to - precisionMs);
   for (let strideMs = precisionMs; after - before > precisionMs; strideMs *= 4) {
     const isEarlier = await holds(triedMs);

@@ -123,7 +123,8 @@ export class EntrySender {
   }
 
   #destinationOf(terms: EntryTerms): Destination {
-    const [{ entry, memoryBytes }, { ports }] = [terms, this.#context];
+    const { entry, memoryBytes } = terms;
+    const { ports } = this.#context;
     const endpoint = new WriteEndpoint(entry, ports);
     const orderCheck = ports.isMember && entry.pushed ? new OrderCheck(endpoint, ports.clock) : undefined;
     const receiver = new RemoteReceiver(entry, endpoint, ports.clock, {
@@ -161,7 +162,8 @@ export class EntrySender {
   }
 
   #skipSegment(reason: GapReason): void {
-    const [{ queue, ports }, { cursor }] = [this.#context, this];
+    const { queue, ports } = this.#context;
+    const { cursor } = this;
     const { start, firstMs = ports.clock.nowMs() } = queue.after(cursor.position);
     this.noteGap(reason, this.unsentTimes(start, firstMs));
     Object.assign(cursor, { position: start, roundEnd: start, reachedMs: firstMs });
@@ -210,7 +212,8 @@ export class EntrySender {
     this.skipDropped();
     if (!this.#isBehind) return;
     const attempt = (this.#attempt ??= this.#newAttempt(present(this.#destination, 'the terms of an entry')));
-    const [{ cursor }, { entry, receiver, metadata, round, stop }] = [this, attempt];
+    const { cursor } = this;
+    const { entry, receiver, metadata, round, stop } = attempt;
     const start = cursor.position;
     const { end, lastMs } = this.#fill(attempt);
     if (end === start && !attempt.rest) return this.#skipSegment('damaged');
@@ -234,10 +237,13 @@ export class EntrySender {
 
   /** Returns the position after the round, and when its last batch was queued. */
   #fill(attempt: SendAttempt): { readonly end: number; readonly lastMs: number } {
-    const [{ queue }, { cursor }, { cache, round }] = [this.#context, this, attempt];
+    const { queue } = this.#context;
+    const { cursor } = this;
+    const { cache, round } = attempt;
     const isRepeated = cursor.roundEnd > cursor.position;
     const endMax = Math.min(queue.after(cursor.position).start, isRepeated ? cursor.roundEnd : Infinity);
-    let [end, lastMs] = [cursor.position, cursor.reachedMs];
+    let end = cursor.position;
+    let lastMs = cursor.reachedMs;
     let { rest } = attempt;
     attempt.rest = undefined;
     round.clear();
@@ -294,10 +300,8 @@ export class EntrySender {
   }
 
   report(): EntryReport {
-    const [{ queue, ports }, { name, tenant, pushed = false, removedMs, position, reachedMs }] = [
-      this.#context,
-      this.cursor,
-    ];
+    const { queue, ports } = this.#context;
+    const { name, tenant, pushed = false, removedMs, position, reachedMs } = this.cursor;
     const acceptedAgoMs = ports.clock.monotonicMs() - (this.#destination?.receiver.acceptedMs ?? -Infinity);
     return {
       name,

@@ -21,7 +21,8 @@ export const removedKeptMs = hourMs;
 /** Of the memory: for batches that find no room on the disk. The entries share the rest. */
 const queueFraction = 0.1;
 /** The growth of the queue is averaged over one to two of these periods. Less than a minute may not have a scrape of each target. */
-const [growthMs, growthMsMin] = [hourMs / 2, minuteMs];
+const growthMs = hourMs / 2;
+const growthMsMin = minuteMs;
 
 /** A pushed request arrives with its body as the sender has made it, which the forwarder takes over. */
 export type ArrivingBatch =
@@ -149,7 +150,9 @@ export class Forwarder {
 
   /** An entry that appears while one of its tenant is removed has probably got a new name. It does not get the backlog of the old one. */
   async #noteReplaced(former: EntrySender, { name, tenant }: ForwardEntry): Promise<void> {
-    const [{ cursor }, { end }, nowMs] = [former, this.#queue, this.#ports.clock.nowMs()];
+    const { cursor } = former;
+    const { end } = this.#queue;
+    const nowMs = this.#ports.clock.nowMs();
     if (cursor.removedMs === undefined || cursor.tenant !== tenant) return;
     // Its last round may still be accepted.
     await former.send();
@@ -171,7 +174,9 @@ export class Forwarder {
   }
 
   append(batches: readonly ArrivingBatch[]): void {
-    const [queue, start, last] = [this.#queue, this.#queue.end, batches.at(-1)];
+    const queue = this.#queue;
+    const start = this.#queue.end;
+    const last = batches.at(-1);
     if (!last || this.#senders.size === 0) return;
     queue.append(batches.map(packed));
     const times = batches
@@ -259,9 +264,11 @@ export class Forwarder {
 
   #save(isSynced: boolean, isLast = false): void {
     if (this.#isStopped) return;
-    const [queue, nowMs] = [this.#queue, this.#ports.clock.nowMs()];
+    const queue = this.#queue;
+    const nowMs = this.#ports.clock.nowMs();
     const cursors = Array.from(this.#senders.values(), ({ cursor }) => cursor);
-    const [gaps, pushedTimes] = [this.#gaps.recent(nowMs), this.#pushedTimes.spans];
+    const gaps = this.#gaps.recent(nowMs);
+    const pushedTimes = this.#pushedTimes.spans;
     const state = {
       cursors,
       gaps,
@@ -290,7 +297,8 @@ export class Forwarder {
   }
 
   report(): ForwardReport {
-    const [[then], now] = [this.#marks, this.#mark()];
+    const [then] = this.#marks;
+    const now = this.#mark();
     const outageMsMax = (this.#capacityBytes * (now.atMs - then.atMs)) / (now.end - then.end);
     return {
       outageMsMax: now.atMs - then.atMs >= growthMsMin && outageMsMax < Infinity ? Math.round(outageMsMax) : undefined,

@@ -3,7 +3,8 @@
 import { discard } from '../base/index.ts';
 
 /** A slot has the three words of the hash, and then the value. */
-const [valueWord, slotWords] = [3, 4];
+const valueWord = 3;
+const slotWords = 4;
 const loadMax = 0.75;
 /** What an entry takes just after the table has doubled. */
 export const tableEntryBytes = (2 * 4 * slotWords) / loadMax;

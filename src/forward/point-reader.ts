@@ -78,7 +78,8 @@ export class PointReader {
       const low = reader.u32();
       if (reader.u32() === staleMarkerHigh && low === staleMarkerLow) this.kind = 'stale';
     }
-    const [batch, at] = [this.#batch, reader.position];
+    const batch = this.#batch;
+    const at = reader.position;
     const isUsual = at < this.end && batch[at] === tags.time && (batch[at + usualTimeBytes] as number) < 128;
     if (!isUsual) return this.#readFields(fields.sampleTime);
     reader.skip(1);

@@ -95,7 +95,8 @@ export class Prober {
   }
 
   async #probe(blame: Blame, signal: AbortSignal): Promise<boolean> {
-    const [bodies, known] = [this.#oldProbes(), this.#known];
+    const bodies = this.#oldProbes();
+    const known = this.#known;
     const isLastResort = blame === 'request' && this.#isStuck && this.#clock.monotonicMs() >= this.#newestDueMs;
     for (const [index, body] of bodies.entries()) {
       const newest = isLastResort && index === bodies.length - 1 ? this.#newestProbe() : undefined;

@@ -31,7 +31,8 @@ class TokenBucket {
 
   /** Returns what is left, which is negative if tokens were taken in advance. */
   take(count: number): number {
-    const [{ perSecond, burstCount }, nowMs] = [this.#limit, this.#clock.monotonicMs()];
+    const { perSecond, burstCount } = this.#limit;
+    const nowMs = this.#clock.monotonicMs();
     this.#count = Math.min(burstCount, this.#count + (perSecond * (nowMs - this.#countedMs)) / secondMs) - count;
     this.#countedMs = nowMs;
     return this.#count;

@@ -14,7 +14,9 @@ import { LabelTable, tableEntryBytes } from './label-table.ts';
 const offsets = { newestMs: 0, shardKey: 8, target: 12, length: 16, labels: 20 };
 
 /** The *fate* of a source is one of these, or the address of its record. Its sign is negative until the source is seen again. */
-const [filtered, invalid, firstAddress] = [1, 2, 3];
+const filtered = 1;
+const invalid = 2;
+const firstAddress = 3;
 
 /** Points at one of the records. */
 export class OutgoingSeries {
@@ -69,7 +71,8 @@ const selectorsMax = 10_000;
 
 /** The results of a rule count as a target of their own, even if they keep the labels of scraped ones. */
 function targetSelectorOf(source: Labels): string {
-  const [name, instance] = [source.metricName, source.get('instance')];
+  const name = source.metricName;
+  const instance = source.get('instance');
   if (!instance || name.includes(':') || name.startsWith('ALERTS')) return `{__name__=${JSON.stringify(name)}}`;
   return `{job=${JSON.stringify(source.get('job'))},instance=${JSON.stringify(instance)}}`;
 }
@@ -156,8 +159,10 @@ export class OutgoingCache {
   sweep(nowMs: number): void {
     if (Math.abs(nowMs - this.#sweptMs) < (this.#hasRoom ? hourMs : 2 * minuteMs)) return;
     this.#sweptMs = nowMs;
-    const [old, oldSelectors] = [this.#series, this.#selectors];
-    [this.#series, this.#selectors] = [new OutgoingSeries(), new Map()];
+    const old = this.#series;
+    const oldSelectors = this.#selectors;
+    this.#series = new OutgoingSeries();
+    this.#selectors = new Map();
     this.#addresses.replaceAll(() => 0);
     this.#fates.replaceAll((fate) => {
       if (fate < firstAddress) return fate < 0 ? 0 : -fate;

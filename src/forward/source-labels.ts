@@ -4,7 +4,8 @@ import { isAscii, isUtf8 } from 'node:buffer';
 import { compareUtf8, Labels, tenantLabel, valueKindLabel } from '../model/index.ts';
 import { FieldReader, labelLimits } from '../wire/index.ts';
 
-const [nameField, valueField] = [1, 2];
+const nameField = 1;
+const valueField = 2;
 /** What storage counts for the two lengths of a label. */
 const lengthsBytes = 6;
 

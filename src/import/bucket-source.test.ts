@@ -98,7 +98,8 @@ test('chunks that were removed or cut off after the listing are damage, and caus
 });
 
 test('chunks in another order than their series, as an export writes them, cost no page each', async () => {
-  const [disk, store] = [new SimDisk(), new CountingStore({ nowMs: () => 0 })];
+  const disk = new SimDisk();
+  const store = new CountingStore({ nowMs: () => 0 });
   const samples = (seed: number) => Array.from({ length: 120 }, (_, i): TestSample => [i, Math.sin(seed + i)]);
   const series = Array.from(
     { length: 3000 },

@@ -88,7 +88,8 @@ export class Kinds {
       (each) => this.#series.has(each),
       onFraction,
     )) {
-      const [series, key] = [this.#series.get(name), keyOf(labels)];
+      const series = this.#series.get(name);
+      const key = keyOf(labels);
       behaviour.add(series?.get(key) ?? new Behaviour());
       series?.set(key, behaviour);
     }

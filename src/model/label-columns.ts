@@ -138,7 +138,8 @@ export function columnsInRow(
     column(name) {
       const own = lists.map(({ columns }) => columns.column(name));
       if (own.every((column) => column === undefined)) return undefined;
-      const [values, numbers] = [new LabelValues(), new Int32Array(lists.reduce((sum, { length }) => sum + length, 0))];
+      const values = new LabelValues();
+      const numbers = new Int32Array(lists.reduce((sum, { length }) => sum + length, 0));
       let first = 0;
       for (const [at, { length }] of lists.entries()) {
         const { values: { texts = [''] } = {}, numbers: ofList = [] } = own[at] ?? {};

@@ -30,7 +30,8 @@ test('a merged list has each series once, with its own value in each column', ()
 
 test('its facts last while all its lists do, and then give their memory back', () => {
   let bytes = 0;
-  const [plain, other] = [listOf('a', 'c'), listOf('b')];
+  const plain = listOf('a', 'c');
+  const other = listOf('b');
   const first = withColumns(plain, columnsOf(plain), new ListFacts((more) => (bytes += more)));
   const factAfter = (list: readonly List[number][], made: string): string =>
     factOf(

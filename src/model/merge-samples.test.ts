@@ -31,7 +31,8 @@ test('merging gives the union, and the merge order decides conflicts, bit for bi
   const samples = fc.array(fc.tuple(fc.nat(40), fc.constantFrom(...bitsChoices)), { minLength: 1, maxLength: 30 });
   await fc.assert(
     fc.property(samples, samples, (left, right) => {
-      const [a, b] = [new Map(left), new Map(right)];
+      const a = new Map(left);
+      const b = new Map(right);
       const expected = new Map(a);
       for (const [timestampMs, bits] of b) {
         const other = expected.get(timestampMs);

@@ -59,7 +59,8 @@ test('merge order: real beats stale, then the larger in total order', () => {
   const order = [stale, halves(-Infinity), halves(-1), halves(-0), halves(0), halves(1), halves(Infinity), halves(NaN)];
   for (let i = 0; i < order.length; i++) {
     for (let j = 0; j < order.length; j++) {
-      const [a, b] = [order[i] as [number, number], order[j] as [number, number]];
+      const a = order[i] as [number, number];
+      const b = order[j] as [number, number];
       assert.ok(Math.sign(compareValueBits(...a, ...b)) === Math.sign(i - j));
     }
   }

@@ -27,13 +27,15 @@ export function regexSizeOf(pattern: string): number {
   const isFolded = /\(\?[msU]{0,3}i/.test(pattern);
   /** The sizes at which the open groups began. */
   const groups: number[] = [];
-  let [size, lastSize] = [sizes.expression, 0];
+  let size = sizes.expression;
+  let lastSize = 0;
   for (const [token, modifier, literal, count] of pattern.matchAll(tokens)) {
     if (token === '(') groups.push(size);
     if (count !== undefined) {
       const added = Math.max(lastSize, sizes.operator) * Number(count);
       // The limit keeps nested repetitions from reaching Infinity.
-      [size, lastSize] = [Math.min(size + added, Number.MAX_SAFE_INTEGER), added];
+      size = Math.min(size + added, Number.MAX_SAFE_INTEGER);
+      lastSize = added;
       continue;
     }
     const unicodeClassesCount = literal ? 0 : (token.match(/\\p/gi)?.length ?? 0);

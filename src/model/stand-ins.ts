@@ -44,7 +44,8 @@ function withOtherZeros(encoded: Uint8Array): Uint8Array[] {
   const turned = (value: number): number => (value === 0 ? -value : value);
   try {
     const histogram = decodeHistogram(encoded);
-    const [zeroThreshold, customBounds] = [turned(histogram.zeroThreshold), histogram.customBounds.map(turned)];
+    const zeroThreshold = turned(histogram.zeroThreshold);
+    const customBounds = histogram.customBounds.map(turned);
     const changes = [{ customBounds }, { zeroThreshold }, { customBounds, zeroThreshold }];
     return changes.map((change) => encodeHistogram({ ...histogram, ...change }));
   } catch (error) {

@@ -45,7 +45,8 @@ export class SampleRuns {
 
   /** No sample from `startMs` to `endMs` is closer than this to one of its neighbours. */
   gapMinMs(startMs: number, endMs: number): number {
-    const [firstsMs, lastsMs] = [this.#firstsMs, this.#lastsMs];
+    const firstsMs = this.#firstsMs;
+    const lastsMs = this.#lastsMs;
     let leastMs = Infinity;
     for (let i = this.#seek(startMs); (firstsMs[i] ?? Infinity) <= endMs; i++) {
       const beforeMs = (firstsMs[i] as number) - (lastsMs[i - 1] ?? -Infinity);

@@ -102,7 +102,8 @@ function longListOf(pattern: string): LongList | undefined {
   const isSeparate =
     after.length <= longPatternLength && !/^[*+?{]|\\[AbBQ]|(?<!\[)\^|\\\[\^|\(\?/.test(after.replaceAll('(?:', '('));
   if (list === undefined || !isSeparate) return undefined;
-  const [[before] = [], values] = [finiteAlternatives(start), finiteAlternatives(list)];
+  const [before] = ([] = finiteAlternatives(start));
+  const values = finiteAlternatives(list);
   return before === undefined || !values ? undefined : { before, values, after };
 }
 

@@ -77,7 +77,8 @@ export class Authority {
   #validityAbove(certificate: X509Certificate, depthLeft = this.#signers.length): Validity | undefined {
     const [signer] = this.#signersOf(certificate).sort((a, b) => validityOf(b).toMs - validityOf(a).toMs);
     if (!signer || signer === certificate || depthLeft === 0) return undefined;
-    const [own, above] = [validityOf(signer), this.#validityAbove(signer, depthLeft - 1)];
+    const own = validityOf(signer);
+    const above = this.#validityAbove(signer, depthLeft - 1);
     return above && above.toMs < own.toMs ? above : own;
   }
 

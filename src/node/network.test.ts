@@ -141,7 +141,8 @@ suite('mutual TLS', { skip: hasOpenssl ? false : 'SKIPPED: no openssl' }, () => 
   });
 
   test('refuses plain streams and certificates of another authority, on both sides', async () => {
-    const [one, two] = [certify('three'), certify('four')];
+    const one = certify('three');
+    const two = certify('four');
     const mine = await secured(one);
     // With each of these clients, only one side accepts the certificate of the other.
     const unknownToUs = await secured({ ...two, authority: one.authority });
@@ -203,7 +204,8 @@ suite('TLS with a key', () => {
       onEnd: () => undefined,
     }));
     const open = async (own: Uint8Array): Promise<() => Promise<string>> => {
-      let [tell, hasEnded] = [(_outcome: string): void => undefined, false];
+      let tell = (_outcome: string): void => undefined;
+      let hasEnded = false;
       const stream = (await protectedBy({ keys: [own] })).connect(listener.address, {
         onBytes: () => tell('echo'),
         onEnd: () => {
@@ -221,7 +223,8 @@ suite('TLS with a key', () => {
       assert.equal(await ask(), 'echo');
       return ask;
     };
-    const [ofRemoved, ofKept] = [await open(key), await open(next)];
+    const ofRemoved = await open(key);
+    const ofKept = await open(next);
     await server.protect({ keys: [next] });
     assert.deepEqual([await ofRemoved(), await ofKept()], ['end', 'echo']);
     listener.close();

@@ -108,9 +108,11 @@ class TcpStream implements NetworkStream {
 
   /** Attaches when the handshake has succeeded. If it fails, the stream continues on a plain socket. */
   attachOrFallBack(handlers: StreamHandlers, to: NetworkAddress): void {
-    const [secured, held] = [this.#socket, (this.#held = [])];
+    const secured = this.#socket;
+    const held = (this.#held = []);
     const continueOn = (socket: TcpSocket): void => {
-      [this.#socket, this.#held] = [socket, undefined];
+      this.#socket = socket;
+      this.#held = undefined;
       this.attach(handlers);
       for (const bytes of held) this.write(bytes);
     };

@@ -92,7 +92,8 @@ function read(path: string, code: ErrorCode, decode: typeof textOf): string | Pr
       (bytes) => decode(bytes, path, code),
       failing(path, code),
     );
-  const [state, known] = [stateOf(path), rested.get(path)];
+  const state = stateOf(path);
+  const known = rested.get(path);
   if (known && known.state === state && known.decode === decode) return known.text;
   const text = decode(attempt(bytesOf, path, code), path, code);
   if (state === undefined) return text;

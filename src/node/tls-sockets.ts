@@ -47,7 +47,8 @@ export class CertifiedSockets {
       const message = `the certificate, key and CA do not match, or are not in PEM format: ${errorMessage(cause)}`;
       throw new TimbalaError('PEER_TLS', message, { cause });
     }
-    [this.authority, this.#options] = [authority, options];
+    this.authority = authority;
+    this.#options = options;
     for (const server of this.#servers) server.setSecureContext(options);
   }
 

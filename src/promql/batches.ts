@@ -38,7 +38,8 @@ export async function* inBatches<Item, Result>(
     const guess = hopedBytesPerWeight ?? bytesPerWeight;
     hopedBytesPerWeight = undefined;
     const room = Math.min(weightMax, batchBytesUsual / guess);
-    let [end, weight] = [first + 1, weightAt(first)];
+    let end = first + 1;
+    let weight = weightAt(first);
     while (end < items.length && weight + weightAt(end) <= room) weight += weightAt(end++);
     const isDivisible = end - first > 1;
     const isHoped = isDivisible && guess < bytesPerWeight && weight * bytesPerWeight > batchBytesUsual;

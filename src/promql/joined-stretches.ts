@@ -39,7 +39,8 @@ export function inJoinedStretches<Result>(
   };
   const batched = { ...stretches, weightOf, bytesPerWeight: seriesBytesUsual, weightMax: joinedSeriesMax };
   return inBatches(batched, control, (batch, bounded, isHoped) => {
-    const [first, last] = [batch[0] as Grid, batch.at(-1) as Grid];
+    const first = batch[0] as Grid;
+    const last = batch.at(-1) as Grid;
     return evaluate({
       steps: first === last ? first : new Grid(first.startMs, last.lastMs, first.stepMs),
       control: bounded,

@@ -153,7 +153,8 @@ export class SeriesPairing {
         const keyOf = ({ identity }: Named): string => identity.filter((name) => shared.has(name)).key();
         const byKey = Map.groupBy(theirs, keyOf);
         for (const copy of ours) {
-          const [relatives, known] = [byKey.get(keyOf(copy)), closest.get(copy)];
+          const relatives = byKey.get(keyOf(copy));
+          const known = closest.get(copy);
           if (!relatives || distance > (known?.distance ?? Infinity)) continue;
           const tied = distance === known?.distance ? known.relatives : [];
           closest.set(copy, { distance, relatives: [...tied, ...relatives] });

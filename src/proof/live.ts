@@ -84,7 +84,8 @@ async function compareRules({ foreign, timbala }: ProofSides, findings: Findings
   const ours = byName(await timbala.ask<Listing>('rules', { exclude_alerts: 'true' }));
   let rulesCount = 0;
   for (const [subject, rules] of theirs) {
-    const [wantedCount, own = []] = [healthyCountOf(rules), ours.get(subject)];
+    const wantedCount = healthyCountOf(rules);
+    const own = ours.get(subject) ?? [];
     rulesCount += wantedCount;
     if (healthyCountOf(own) >= wantedCount) continue;
     const sick = own.find(({ health }) => health !== 'ok');

@@ -201,7 +201,8 @@ class MetricProof {
             .filter((labels) => pointAt(counts, labels, timeMs) !== undefined)
             .map((labels) => extremes.flatMap((tables) => pointAt(tables[side], labels, timeMs) ?? []));
         // A histogram has no range, so its presence suffices.
-        const [theirRanges, ourRanges] = [rangesOf(series.servers, windows, 0), rangesOf(series.copies, ourCounts, 1)];
+        const theirRanges = rangesOf(series.servers, windows, 0);
+        const ourRanges = rangesOf(series.copies, ourCounts, 1);
         if (theirRanges.some((range) => ourRanges.some((other) => areEqual(range, other)))) continue;
         const text = seriesText(slice.metric, series.servers[0] as Labels);
         if (ourRanges.length === 0) return { timeMs, what: `Timbala lacks this downsampled hour of ${text}` };

@@ -146,7 +146,8 @@ export class Side {
 
   /** The result of a function such as `sum_over_time`, by the start of each hour. The interval is whole hours, or lies within one. */
   hourly(name: string, matchers: readonly Matcher[], { startMs, endMs }: Interval, more?: Form): Promise<ResultTable> {
-    const [selector, lengthMs] = [selectorOf(matchers), endMs - startMs];
+    const selector = selectorOf(matchers);
+    const lengthMs = endMs - startMs;
     if (lengthMs <= hourMs) {
       const query = `${name}(${selector}[${lengthMs}ms])`;
       return this.query({ query, time: secondsOf(endMs - 1), ...more }, () => startMs);

@@ -10,7 +10,8 @@ const textOf = (...pieces: string[]) => fc.string({ unit: fc.constantFrom(...pie
 test('every expression matches and captures as in RE2, whichever engine runs it', async () => {
   const sources = textOf('a', 'b', ';', '-', '.', '|', '.*', '.+', '(.*)', '(.+)', '(a|ab|)', '(.)', '()');
   const agrees = fc.property(sources, fc.array(textOf('a', 'b', ';', '\n', '😀')), (source, texts) => {
-    const [ours, expected] = [patternOf(source), compileRegex(source)];
+    const ours = patternOf(source);
+    const expected = compileRegex(source);
     for (const text of texts) {
       const match = expected.matcher(text);
       const groups = match.matches() ? groupsOfMatch(match) : null;

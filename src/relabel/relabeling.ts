@@ -74,7 +74,8 @@ export function relabelingOfStep(step: RelabelStep, hashes: Hashes): Relabeling 
       };
     }
     case 'replace': {
-      const [nameOf, replace] = [replacerOf(target, names), replacerOf(step.replacement, names)];
+      const nameOf = replacerOf(target, names);
+      const replace = replacerOf(step.replacement, names);
       return (labels) => {
         const groups = exec(valueOf(labels));
         const name = groups && nameOf(groups);

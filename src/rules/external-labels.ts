@@ -8,7 +8,9 @@ import type { Rule } from './definitions.ts';
 
 /** Whether some series of a result may have a label, and whether some may lack it. Neither: it is unknown. */
 type Presence = 0 | 1 | 2 | 3;
-const [unknown, has, lacks] = [0, 1, 2] as const;
+const unknown = 0;
+const has = 1;
+const lacks = 2;
 const either = (a: Presence, b: Presence): Presence => (a | b) as Presence;
 
 /** These return some of their series as they are. */

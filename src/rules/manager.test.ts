@@ -195,7 +195,9 @@ test('a failed assertion is reported, and restarts only its group, which misses 
 
 /** Three owners get these groups together. Returns for each evaluation in the next 25 s its rank, and whether its slot was past by then. */
 async function evaluationsAfterAdding(groupsCount: number, isFirstDead: boolean): Promise<string[]> {
-  const [world, evaluations, stored] = [new SimWorld(1), [] as string[], [] as RuleSample[]];
+  const world = new SimWorld(1);
+  const evaluations = [] as string[];
+  const stored = [] as RuleSample[];
   const read: RuleStorage['read'] = async (searches) =>
     searches.map(({ labels, fromMs, toMs }) =>
       stored.filter((each) => each.labels.key() === labels.key() && each.timeMs >= fromMs && each.timeMs <= toMs),

@@ -122,7 +122,8 @@ test('a rule whose alerts pile up forgets them, and goes on', async () => {
 
 test('slow templates let timers run, and fail their rule in the end', async () => {
   const clock = new SimClock(0);
-  let [spentMs, hasRun] = [0, false];
+  let spentMs = 0;
+  let hasRun = false;
   const monotonicMs = clock.monotonicMs.bind(clock);
   clock.monotonicMs = () => monotonicMs() + (spentMs += 5000);
   clock.setTimer(0, () => void (hasRun = true));

@@ -353,7 +353,8 @@ export class GroupRunner {
 
   /** After a change of the query offset, this repeats no time that has its results, and leaves out none. */
   async #evaluateRules(group: RuleGroup, terms: SlotTerms): Promise<boolean> {
-    const [shift, { slotMs }] = [this.#beforeShift, terms];
+    const shift = this.#beforeShift;
+    const { slotMs } = terms;
     if (slotMs === shift?.slotMs)
       return this.evaluator.evaluate({ ...group, queryOffsetMs: slotMs - shift.timeMs }, terms);
     if (shift && slotMs > shift.slotMs) {

@@ -20,7 +20,8 @@ export const waitingIn = (jobs: readonly ScheduledJob[], queue: JobQueue): Sched
 
 /** At each level, a free slot goes to the waiting group that holds the fewest, and among equal ones to the first in the queue. */
 export function nextOf(waiting: readonly ScheduledJob[], holders: readonly ScheduledJob[]): ScheduledJob {
-  let [candidates, rivals] = [waiting, holders];
+  let candidates = waiting;
+  let rivals = holders;
   for (const nameOf of levels) {
     const held = Map.groupBy(rivals, nameOf);
     const countOf = (each: ScheduledJob): number => held.get(nameOf(each))?.length ?? 0;
@@ -53,7 +54,8 @@ export function afterServing(jobs: readonly ScheduledJob[], served: ScheduledJob
  * branch. The highest such level counts. Otherwise it is `arrived`.
  */
 export function surplusOf(waiting: readonly ScheduledJob[], arrived: ScheduledJob): ScheduledJob {
-  let [branch, isOwn] = [waiting, true];
+  let branch = waiting;
+  let isOwn = true;
   for (const nameOf of levels) {
     const groups = Map.groupBy(branch, nameOf);
     const longest = groups.values().reduce((most, each) => (each.length > most.length ? each : most), []);

@@ -47,7 +47,8 @@ test('a tenant that has filled the queue gives way to another, but not to itself
   const ask = (tenant: string) => submit({ kind: 'query', tenant });
   const running = ask('a');
   const flood = Array.from({ length: queriesWaitingMax }, () => ask('a'));
-  const [surplus, other] = [ask('a'), ask('b')];
+  const surplus = ask('a');
+  const other = ask('b');
   await settle();
   assert.equal(statesOf([...flood.slice(-2), surplus, other]), 'waits,queue-full,queue-full,waits');
   running.end();

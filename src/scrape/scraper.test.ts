@@ -99,7 +99,8 @@ test('the markers of a target that has gone do not wait for the questions of all
     targets: [`other-${index}`],
     labels: { __scrape_interval__: `${10_001 + index}ms` },
   }));
-  const [withIt, withoutIt] = [{ static_configs: [{ targets: ['a'] }, ...others] }, { static_configs: others }];
+  const withIt = { static_configs: [{ targets: ['a'] }, ...others] };
+  const withoutIt = { static_configs: others };
   const before = new ScrapeBench();
   await before.run(minuteMs, withIt);
   const bench = Object.assign(new ScrapeBench(), { aheadMs: minuteMs, readMs: 2000 });

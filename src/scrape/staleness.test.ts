@@ -11,7 +11,8 @@ import {
   type TargetPresence,
 } from './staleness.ts';
 
-const [sameHash, otherHash] = [1, 2];
+const sameHash = 1;
+const otherHash = 2;
 const at = (slotMs: number, seriesHash = sameHash) => ({ slotMs, seriesHash });
 
 test('storage is asked unless the layout or the answer has all series of a slot', () => {

@@ -116,7 +116,8 @@ export class StoredScrapes {
   }
 
   async #recentTimesOfUp(target: ScrapeTarget, toMs: number, queue: Queue): Promise<number[]> {
-    const [up, fromMs] = [upOf(target), toMs - lookBackMs - 4 * target.intervalMs];
+    const up = upOf(target);
+    const fromMs = toMs - lookBackMs - 4 * target.intervalMs;
     const page = await this.#search(target, { labels: up, fromMs, toMs, seriesCount: 1 }, queue);
     const samples = this.#samplesIn(page ?? [], `job ${target.job.name}`);
     return samples.filter(({ labels }) => labels.equals(up)).map(({ timeMs }) => timeMs);
@@ -129,7 +130,8 @@ export class StoredScrapes {
 
   /** Whether something else writes the series of this target too. */
   async hasOtherWriter(target: ScrapeTarget, fromMs: number, toMs: number): Promise<boolean> {
-    const [up, isOwn] = [upOf(target), isTimeOf(target)];
+    const up = upOf(target);
+    const isOwn = isTimeOf(target);
     const samples = await this.#select(target, matchersFor([up]), fromMs, toMs);
     return samples.some(({ labels, timeMs }) => labels.equals(up) && !isOwn(timeMs));
   }

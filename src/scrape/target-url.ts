@@ -23,7 +23,8 @@ function hostMistake(written: string, read: string): string {
 
 /** Throws if Prometheus drops such a target too. Other mistakes leave a target that is down, so that an alert notices it. */
 export function targetUrlOf(labels: Labels, params: ScrapeJob['params']): TargetUrl {
-  const [scheme, given] = [labels.get('__scheme__'), labels.get('__address__')];
+  const scheme = labels.get('__scheme__');
+  const given = labels.get('__address__');
   const address = maskedUrl(given).replace(/^[^/]*@/, '…@');
   const about = (what: string): string => what && `__address__ is ${JSON.stringify(address)}; ${what}`;
   if (given === '' || given.includes('/')) throw new Error(about('expected HOST:PORT'));

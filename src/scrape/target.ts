@@ -115,7 +115,8 @@ export class PreparedJob {
     const times = { scrapeInterval: all.get('__scrape_interval__'), scrapeTimeout: all.get('__scrape_timeout__') };
     const isGenerated = this.settings.generatedIn !== undefined;
     if (isGenerated && parseDuration(times.scrapeInterval) < secondMs) times.scrapeInterval = '1s';
-    const [intervalMs, timeoutMs] = [parseDuration(times.scrapeInterval), parseDuration(times.scrapeTimeout)];
+    const intervalMs = parseDuration(times.scrapeInterval);
+    const timeoutMs = parseDuration(times.scrapeTimeout);
     if (intervalMs < intervalMsMin) throw new Error(`__scrape_interval__ must be at least ${intervalMsMin}ms`);
     if (timeoutMs === 0 || timeoutMs > intervalMs)
       throw new Error('__scrape_timeout__ must be above 0, and at most __scrape_interval__');

@@ -55,10 +55,8 @@ async function fileWithJob(t: TestContext, global = {}) {
 }
 
 test('a subquery without a step follows the file, also after a reload, unless the flag is given', async (t) => {
-  const [steps, every] = [
-    'count_over_time(vector(1)[10m:])',
-    (text: string) => ({ global: { evaluation_interval: text } }),
-  ];
+  const steps = 'count_over_time(vector(1)[10m:])';
+  const every = (text: string) => ({ global: { evaluation_interval: text } });
   const node = await start(t, every('15s'));
   assert.deepEqual(await node.values(steps), [40]);
   await node.reload(every('30s'));
@@ -68,7 +66,8 @@ test('a subquery without a step follows the file, also after a reload, unless th
 
 test('the section otlp keeps pods apart, a reload changes it, and a flag wins over its own key only', async (t) => {
   const otlp = { promote_resource_attributes: ['k8s.pod.name'] };
-  const [node, nowMs] = [await start(t, { otlp }), Date.now()];
+  const node = await start(t, { otlp });
+  const nowMs = Date.now();
   await Promise.all([node.sendOtlp('a', 30, nowMs), node.sendOtlp('b', 70, nowMs)]);
   assert.deepEqual(await node.values('shop_carts'), [30, 70]);
   const untranslated = { otlp: { ...otlp, translation_strategy: 'NoTranslation' } };
@@ -110,7 +109,8 @@ test('a new store scrapes without the external labels, also when series with the
   await first.shows('load > count by (job, instance) (up)');
   await first.push({ __name__: 'old', site: 'north' }, Date.now() - dayMs);
   await first.close();
-  const [again, sinceMs] = [await start(t, file, scraping, first.disk), Date.now()];
+  const again = await start(t, file, scraping, first.disk);
+  const sinceMs = Date.now();
   await again.shows(`timestamp(load{site=""}) > ${sinceMs / secondMs}`);
   assert.deepEqual(await again.values('load{site="north"}'), []);
 });

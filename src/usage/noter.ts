@@ -39,7 +39,8 @@ export class ReadNoter {
 
   /** For one request. */
   listenerOf(tenants: Tenants, user: string): ReadListener {
-    const [scope, request] = [tenantsText(tenants), this.#requestsCount++];
+    const scope = tenantsText(tenants);
+    const request = this.#requestsCount++;
     const noteBroad = (selector: string): void => {
       const key = `${scope}\n${user}\n${selector}`;
       const isFirst = this.#isNew(key, request);
@@ -71,7 +72,8 @@ export class ReadNoter {
     const day = Math.floor(this.#clock.nowMs() / dayMs);
     if (day !== this.#day || this.#toldLength > toldLengthMax) {
       this.#told.clear();
-      [this.#day, this.#toldLength] = [day, 0];
+      this.#day = day;
+      this.#toldLength = 0;
     }
     if (this.#told.has(key)) return false;
     this.#toldLength += key.length + 32;

@@ -84,7 +84,8 @@ export class RecordExchange {
   checkMembers(): Roster | undefined {
     const { members, isMember } = this.#options;
     if (!isMember) return { others: [], removed: [] };
-    const [roster, last] = [members.roster(), this.#lastRoster];
+    const roster = members.roster();
+    const last = this.#lastRoster;
     if (!roster) return undefined;
     this.#lastRoster = roster;
     // A member that had to be removed may have been cut off, and have answered queries meanwhile.
@@ -120,7 +121,9 @@ export class RecordExchange {
     wanted: Pick<Asked, 'tenants' | 'wantsCounts'>,
     names?: readonly string[],
   ): Promise<{ readonly lack: string | undefined; readonly told: readonly Told[] }> {
-    const [record, today, roster] = [this.#record, this.#today, this.checkMembers()];
+    const record = this.#record;
+    const today = this.#today;
+    const roster = this.checkMembers();
     if (!roster) return { lack: 'this node has not found its cluster yet', told: [] };
     const json = JSON.stringify({ today, floorDay: record.floorDay, ...wanted } satisfies Asked);
     const { replies, unheard } = await this.#options.members.gather(

@@ -87,7 +87,8 @@ export class UsageRecord {
   raiseFloor(day: number, today: number): void {
     if (day <= this.#tally.floorDay) return;
     const before = this.#dayOfRead(today);
-    [this.#tally.floorDay, this.isChanged] = [day, true];
+    this.#tally.floorDay = day;
+    this.isChanged = true;
     for (const reads of day > before ? this.#tenants.values() : []) reads.redate(before, day);
   }
 

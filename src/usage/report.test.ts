@@ -358,7 +358,8 @@ test('records merge to the same report in any order, and any number of times', a
 });
 
 test('a worker tells of a name once a day', async () => {
-  const [clock, told] = [new SimClock(0), [] as NotedRead[]];
+  const clock = new SimClock(0);
+  const told = [] as NotedRead[];
   const noter = new ReadNoter(clock, (read) => told.push(read));
   for (let count = 0; count < 6; count++) {
     noter.listenerOf(['default'], `user ${count}`)(matchersOf([...named('cpu'), ['pod', '=', `${count}`]]));

@@ -97,10 +97,12 @@ function tenantReport({ tenant, tables, stays, bytes }: TenantFacts, order: Repo
     (tenant === defaultTenant && order.ownNames.includes(metric));
   const seriesBytes = bytes ? typicalSeriesBytes(bytes, activeCounts, order.ownedFraction) : 0;
   const rows = names.map((metric): Row => {
-    const [readDay, arrivalDay] = [dayOf.get(metric), stays.get(metric)?.[0]];
+    const readDay = dayOf.get(metric);
+    const arrivalDay = stays.get(metric)?.[0];
     const daysCount = ageOf(Math.max(lostDay, readDay ?? 0, arrivalDay ?? Infinity));
     const isUnread = order.lack === undefined && daysCount >= unreadDaysMin && !isExempt(metric);
-    const [activeCount, measured] = [activeCounts.get(metric) ?? 0, bytes?.get(metric)];
+    const activeCount = activeCounts.get(metric) ?? 0;
+    const measured = bytes?.get(metric);
     return {
       tenant,
       metric,
@@ -138,7 +140,8 @@ export async function usageReport(order: ReportOrder, sources: ReportSources): P
   const { record, lack, areTenantsOn, isScraping } = order;
   const { window, bytes }: DailyBytes =
     order.ownedFraction > 0 ? await sources.dailyBytes() : { window: undefined, bytes: new Map() };
-  const [reads, arrivals] = [new Map(record.tenants), new Map(record.arrivals)];
+  const reads = new Map(record.tenants);
+  const arrivals = new Map(record.arrivals);
   const tenants = new Set(
     [...order.activeCounts.keys(), ...bytes.keys()].filter((name) => hasTenant(order.tenants, name)),
   );

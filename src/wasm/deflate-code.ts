@@ -75,7 +75,8 @@ export interface DeflateCode {
 }
 
 export function deflateCode(): DeflateCode {
-  const [symbols, distances] = [symbolLengths(), distanceLengths()];
+  const symbols = symbolLengths();
+  const distances = distanceLengths();
   const codes = codesOf(symbols);
   const tables = [
     ...codes.slice(0, 257),

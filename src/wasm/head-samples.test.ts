@@ -202,7 +202,8 @@ test('long series in order survive a round trip, bit for bit', () => {
   head.freezeGeneration(slot);
   for (let ref = 0; ref < 4; ref++) {
     checkRead(model, ref, -Infinity, Infinity, (into) => reader.readSeries(slot, ref, -Infinity, Infinity, into));
-    const [startMs, endMs] = [1_700_010_000_000, 1_700_090_000_000];
+    const startMs = 1_700_010_000_000;
+    const endMs = 1_700_090_000_000;
     checkRead(model, ref, startMs, endMs, (into) => reader.readSeries(slot, ref, startMs, endMs, into));
   }
 });
@@ -362,7 +363,8 @@ test('without free memory, an append changes nothing, and stored samples stay re
   }
   assert.ok(failed, 'the limit was met');
   head.freezeGeneration(slot);
-  const [startMs, endMs] = [1e8, 2e8];
+  const startMs = 1e8;
+  const endMs = 2e8;
   checkRead(model, 0, startMs, endMs, (into) => reader.readSeries(slot, 0, startMs, endMs, into));
 });
 
@@ -494,7 +496,8 @@ test('punctual samples that seldom change are read rightly, wherever a range cut
   const random = testRandom(7);
   const { head, reader } = createHead(1);
   const slot = head.openGeneration();
-  let [timestampMs, bits] = [0, 0n];
+  let timestampMs = 0;
+  let bits = 0n;
   const samples = Array.from({ length: 1500 }, (): Sample => {
     if (random.below(25) === 0) bits = specialBits[random.below(specialBits.length)] as bigint;
     timestampMs += random.below(60) === 0 ? 15_001 : 15_000;
@@ -507,7 +510,8 @@ test('punctual samples that seldom change are read rightly, wherever a range cut
   for (let i = 0; i < 300; i++) {
     const first = random.below(samples.length);
     const near = (index: number): number => (samples[index]?.timestampMs ?? timestampMs) + random.below(3) - 1;
-    const [startMs, endMs] = [near(first), near(first + 1 + random.below(100))];
+    const startMs = near(first);
+    const endMs = near(first + 1 + random.below(100));
     checkRead(model, 0, startMs, endMs, (into) => reader.readSeries(slot, 0, startMs, endMs, into));
   }
 });

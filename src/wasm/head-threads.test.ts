@@ -224,7 +224,8 @@ test('an outline stays within its size, whatever links and counts its reader fin
   // The buffered samples follow the buffer's count and version, and the last run lies before the buffer (kernels/head/series.ts).
   const words = new Uint32Array(head.memory.buffer);
   const countAt = words.findIndex((word, at) => word === 2 && words[at + 2] === lastsMs.at(-1));
-  const [runWords, extraWords] = [12, 14];
+  const runWords = 12;
+  const extraWords = 14;
   const lastRun = words.findLastIndex((word, at) => at < countAt && word === lastsMs[3]);
   assert.ok(countAt - runWords - lastRun >= extraWords);
   words[countAt] = 2 ** 20;

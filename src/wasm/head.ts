@@ -255,7 +255,8 @@ export class Head {
     const { words } = kernel;
     const lanes: LaneColumns[] = [];
     for (let at = address / 4, row = 0, sample = 0; lanes.length < 1 << laneBits; at += 2) {
-      const [rowsEnd, samplesEnd] = [words[at] as number, words[at + 1] as number];
+      const rowsEnd = words[at] as number;
+      const samplesEnd = words[at + 1] as number;
       lanes.push({
         rows: words.subarray(target.list / 4 + row, target.list / 4 + rowsEnd),
         refs: target.refs.subarray(row, rowsEnd),
@@ -263,7 +264,8 @@ export class Head {
         timestampsMs: target.timestampsMs.subarray(sample, samplesEnd),
         valueBits: target.valueBits.subarray(sample, samplesEnd),
       });
-      [row, sample] = [rowsEnd, samplesEnd];
+      row = rowsEnd;
+      sample = samplesEnd;
     }
     return lanes;
   }
@@ -380,7 +382,9 @@ export class Head {
     const sizeBytes = payloads.reduce((sum, { length }) => sum + countsBytes + align8(length), recordSlackBytes);
     this.#outputRegion = kernel.growScratch(this.#outputRegion, sizeBytes);
     const { exports, bytes, words } = kernel;
-    let [next, rowsCount, samplesCount] = [this.#outputRegion.address, 0, 0];
+    let next = this.#outputRegion.address;
+    let rowsCount = 0;
+    let samplesCount = 0;
     const records = payloads.map((payload) => {
       const record = { payload, counts: next, source: next + countsBytes, row: rowsCount, sample: samplesCount };
       bytes.set(payload, record.source);

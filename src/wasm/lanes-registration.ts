@@ -49,7 +49,8 @@ export class Registration {
     const lengthAt = (at: number): number => view.getUint32(at + seriesEntry.length, true);
     const laneAt = (at: number): number => laneOf(record, this.#bits, at + seriesEntry.fingerprint);
     for (let start = 0, end = 0; start < record.length; start = end) {
-      const [lane, endMax] = [laneAt(start), Math.min(record.length, start + runBytesUsual)];
+      const lane = laneAt(start);
+      const endMax = Math.min(record.length, start + runBytesUsual);
       let count = 0;
       for (; end < endMax && laneAt(end) === lane && lengthAt(end) <= labelBytesMax; count++)
         end += seriesEntry.labels + lengthAt(end);

@@ -285,7 +285,8 @@ function sipHash128(key: Uint8Array, input: Uint8Array): string {
   const mask = (1n << 64n) - 1n;
   const rotate = (x: bigint, by: bigint): bigint => ((x << by) | (x >> (64n - by))) & mask;
   const keyView = new DataView(key.buffer);
-  const [k0, k1] = [keyView.getBigUint64(0, true), keyView.getBigUint64(8, true)];
+  const k0 = keyView.getBigUint64(0, true);
+  const k1 = keyView.getBigUint64(8, true);
   let v0 = 0x736f6d6570736575n ^ k0;
   let v1 = 0x646f72616e646f6dn ^ k1 ^ 0xeen;
   let v2 = 0x6c7967656e657261n ^ k0;

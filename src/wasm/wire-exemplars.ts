@@ -17,7 +17,8 @@ const field = { value: 2, timestamp: 3 } as const;
 /** `symbols`: for a request of 2.0. */
 export function parseExemplar(message: Uint8Array, symbols?: SymbolTexts): ParsedExemplar {
   const reader = new ProtobufReader(message);
-  let [value, timestampMs] = [0, 0];
+  let value = 0;
+  let timestampMs = 0;
   while (reader.next()) {
     if (reader.field === field.value) value = reader.double();
     else if (reader.field === field.timestamp) timestampMs = reader.varint();

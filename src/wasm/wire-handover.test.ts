@@ -24,7 +24,9 @@ function allOf(batch: WireBatch, head: FakeHead): object {
 }
 
 test('an adopted batch is the same as one that the kernel has decoded itself', async () => {
-  const [alone, front, adopting] = [createKernel(), createKernel(), createKernel()];
+  const alone = createKernel();
+  const front = createKernel();
+  const adopting = createKernel();
   const head = new FakeHead();
   const request = fc.oneof(fc.tuple(writeRequest, fc.constant(1)), fc.tuple(symbolizedRequest, fc.constant(2)));
   const property = fc.property(request, ([bytes, version]) => {
@@ -46,7 +48,8 @@ const thousand = (kernel: WireKernel, first: number): WireBatch =>
   decodeSeries(kernel, ...Array.from({ length: 1000 }, (_, i) => oneSample('__name__', `m${first + i}`)));
 
 test('a copy of a cache is complete, although the cache grows while it is copied', () => {
-  const [source, copy] = [createKernel(), createKernel()];
+  const source = createKernel();
+  const copy = createKernel();
   let count = 0;
   const addThousand = (): void => {
     const batch = thousand(source, count);

@@ -30,7 +30,10 @@ const field = { type: 1, metric: 2, help: 4, unit: 5 } as const;
 /** Undefined if the message is malformed or has no metric name. A request never fails because of its metadata. */
 export function parseMetadata(message: Uint8Array): MetricMetadata | undefined {
   const reader = new ProtobufReader(message);
-  let [metric, type, help, unit] = ['', 'unknown', '', ''];
+  let metric = '';
+  let type = 'unknown';
+  let help = '';
+  let unit = '';
   while (reader.next()) {
     if (reader.wireType === wireType.varint && reader.field === field.type)
       type = metadataTypes[reader.integer] ?? 'unknown';
@@ -53,7 +56,9 @@ export function parseSeriesMetadata(series: Uint8Array, symbols: SymbolTexts): M
     if (reader.field === seriesFieldMetadata && reader.wireType === wireType.bytes) content = reader.bytes();
   }
   const metadata = new ProtobufReader(content);
-  let [type, help, unit] = ['unknown', '', ''];
+  let type = 'unknown';
+  let help = '';
+  let unit = '';
   while (metadata.next()) {
     if (metadata.wireType !== wireType.varint) continue;
     if (metadata.field === fieldInSeries.type) type = metadataTypes[metadata.integer] ?? 'unknown';

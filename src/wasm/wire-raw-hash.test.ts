@@ -17,7 +17,10 @@ const kernel = new WebAssembly.Instance(loadTestModule('wire'), { env: { memory 
 assert.equal(kernel.initialize(1 << 16, 1 << 16, 1), 1);
 
 // Words of the header, as in wire.ts.
-const [newSeriesCountWord, bodyAddressWord, keyAddressWord, newSeriesAddressWord] = [2, 6, 7, 14];
+const newSeriesCountWord = 2;
+const bodyAddressWord = 6;
+const keyAddressWord = 7;
+const newSeriesAddressWord = 14;
 const word = (index: number): number => new DataView(memory.buffer).getUint32(1024 + 4 * index, true);
 
 function setKey(key: Uint8Array): void {

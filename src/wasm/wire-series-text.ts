@@ -39,7 +39,8 @@ export function* readLabels(message: Uint8Array): Generator<[name: string, value
 
 function readLabel(message: Uint8Array): [name: string, value: string] {
   const reader = new ProtobufReader(message);
-  let [name, value] = ['', ''];
+  let name = '';
+  let value = '';
   while (reader.next()) {
     if (reader.wireType !== wireType.bytes) continue;
     if (reader.field === fieldName) name = reader.text();

@@ -16,7 +16,8 @@ test('the same bytes are other series for each tenant, also when the cache knows
   const body = wrapSnappy(
     encodeWriteRequest([...sent, ['__name__', 'd', '__tenant__', 'shop']].map((labels) => oneSample(...labels))),
   );
-  const [kernel, head] = [createKernel(), new FakeHead()];
+  const kernel = createKernel();
+  const head = new FakeHead();
   for (const newSeriesCount of [3, 0]) {
     for (const tenant of ['shop', '', 'x'.repeat(64), 'sho']) {
       kernel.bodyBuffer(body.length).set(body);

@@ -251,7 +251,8 @@ test('after a trap, the instance is replaced, and the request fails with an erro
 function trappingModule(): WebAssembly.Module {
   const section = (id: number, ...content: number[]): number[] => [id, content.length, ...content];
   const name = (text: string): number[] => [text.length, ...Buffer.from(text)];
-  const [i32, f64] = [0x7f, 0x7c];
+  const i32 = 0x7f;
+  const f64 = 0x7c;
   return new WebAssembly.Module(
     Uint8Array.from([
       ...Buffer.from('\0asm\x01\0\0\0'),

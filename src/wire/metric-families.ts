@@ -44,7 +44,8 @@ export function* encodeMetricFamily(
   type: MetricFamilyType,
   metrics: () => Iterable<FamilyMetric>,
 ): Generator<Uint8Array> {
-  let [lengthBytes, last]: [number, Uint8Array] = [0, new Uint8Array()];
+  let lengthBytes: number = 0;
+  let last: Uint8Array = new Uint8Array();
   for (last of piecesOf(name, type, metrics())) lengthBytes += last.length;
   const length = new ByteWriter();
   length.uvarint(lengthBytes);
@@ -53,7 +54,9 @@ export function* encodeMetricFamily(
 }
 
 function* piecesOf(name: string, type: MetricFamilyType, metrics: Iterable<FamilyMetric>): Generator<Uint8Array> {
-  const [piece, message, label] = [new ByteWriter(), new ByteWriter(), new ByteWriter()];
+  const piece = new ByteWriter();
+  const message = new ByteWriter();
+  const label = new ByteWriter();
   writeBytes(piece, familyFields.name, name);
   writeInteger(piece, familyFields.type, typeValues[type]);
   for (const metric of metrics) {

@@ -26,17 +26,21 @@ const labelFieldsBytesMax = 2 * labelLimits.seriesBytesMax;
 
 const first = fieldsOfVersion[1];
 const labelField = seriesFields.references;
-const [seriesTag, labelTag] = [tagOf(first.series, 'bytes'), tagOf(labelField, 'bytes')];
+const seriesTag = tagOf(first.series, 'bytes');
+const labelTag = tagOf(labelField, 'bytes');
 const sampleTag = tagOf(seriesFields.sample, 'bytes');
-const [valueTag, timeTag] = [tagOf(sampleFields.value, 'eightBytes'), tagOf(sampleFields.timestamp, 'varint')];
+const valueTag = tagOf(sampleFields.value, 'eightBytes');
+const timeTag = tagOf(sampleFields.timestamp, 'varint');
 const startTag = tagOf(sampleFields.start, 'varint');
 /** With their tags. The times from 1971 to 2109 have this size. */
-const [valueBytes, timeBytes] = [9, 7];
+const valueBytes = 9;
+const timeBytes = 7;
 
 /** The end of the field at `start`, if it has this tag and is shorter than 16 KiB. Otherwise `start`. */
 function shortFieldEnd(bytes: Uint8Array, start: number, tag: number): number {
   if (bytes[start] !== tag) return start;
-  const [low, high] = [bytes[start + 1] as number, bytes[start + 2] as number];
+  const low = bytes[start + 1] as number;
+  const high = bytes[start + 2] as number;
   if (low < 128) return start + 2 + low;
   return high < 128 ? start + 3 + ((low & 127) | (high << 7)) : start;
 }
@@ -87,7 +91,8 @@ class PointWriter {
 
   /** Yields whenever `result` is full. */
   *writeSeries(series: Uint8Array): Generator<void> {
-    const [{ result }, { histogram, exemplar }] = [this, fieldsOfVersion[this.#version]];
+    const { result } = this;
+    const { histogram, exemplar } = fieldsOfVersion[this.#version];
     if (!this.#readLabels(series)) this.#labels.clear();
     for (const reader = new ProtobufReader(series); reader.next();) {
       if (reader.wireType !== wireTypes.bytes) continue;
@@ -101,7 +106,8 @@ class PointWriter {
 
   /** Returns false if the labels are too long, or refer to no symbol. The series then gets none, which makes it invalid. */
   #readLabels(series: Uint8Array): boolean {
-    const [labels, references]: [ByteWriter, number[]] = [this.#labels, []];
+    const labels: ByteWriter = this.#labels;
+    const references: number[] = [];
     labels.clear();
     for (const reader = new ProtobufReader(series); reader.next();) {
       if (reader.field !== labelField) continue;
@@ -109,7 +115,8 @@ class PointWriter {
       else reader.integers(references, 2 * labelLimits.countMax + 2);
     }
     for (let at = 0; at < references.length && labels.length <= labelFieldsBytesMax; at += 2) {
-      const [name = -1, value = -1] = [references[at], references[at + 1]];
+      const name = references[at] ?? -1;
+      const value = references[at + 1] ?? -1;
       if (name === this.#nameSymbol) this.#metric = value;
       const label = beginMessage(labels, labelField);
       if (!this.#writeSymbol(pairFields.name, name) || !this.#writeSymbol(pairFields.value, value)) return false;
@@ -119,7 +126,8 @@ class PointWriter {
   }
 
   #writeSymbol(field: number, symbol: number): boolean {
-    const [start, end] = [this.#symbols[2 * symbol], this.#symbols[2 * symbol + 1]];
+    const start = this.#symbols[2 * symbol];
+    const end = this.#symbols[2 * symbol + 1];
     if (start === undefined || end === undefined) return false;
     this.#labels.u8(tagOf(field, 'bytes'));
     this.#labels.uvarint(end - start);
@@ -141,13 +149,16 @@ class PointWriter {
 
   /** Its fields are copied as bytes, because a number may lose the bits of a stale marker, or those of an absurd time. */
   #writeSample(message: Uint8Array): void {
-    let [valueEnd, timeEnd, startEnd] = [0, 0, 0];
+    let valueEnd = 0;
+    let timeEnd = 0;
+    let startEnd = 0;
     for (const reader = new ProtobufReader(message); reader.next();) {
       if (reader.field === sampleFields.value) valueEnd = reader.position;
       else if (reader.field === sampleFields.timestamp) timeEnd = reader.position;
       else if (reader.field === sampleFields.start && reader.wireType === wireTypes.varint) startEnd = reader.position;
     }
-    const [{ result }, series] = [this, this.#beginSeries()];
+    const { result } = this;
+    const series = this.#beginSeries();
     const sample = beginMessage(result, seriesFields.sample);
     if (valueEnd > 0) {
       result.u8(valueTag);

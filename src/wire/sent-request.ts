@@ -9,7 +9,8 @@ import { fieldsOfVersion, histogramFields, requestFields, sampleFields, seriesFi
 import { encodeLabelFields } from './write-request-builder.ts';
 
 /** Both versions have these numbers. */
-const [labelsField, sampleField] = [seriesFields.references, seriesFields.sample];
+const labelsField = seriesFields.references;
+const sampleField = seriesFields.sample;
 /** The bits of a stale marker, as the value of a float or the sum of a histogram. */
 const staleBits = '\x02\0\0\0\0\0\xf0\x7f';
 
@@ -38,7 +39,8 @@ export function* seriesIn(
 
 /** The labels come before the samples. */
 function labelsIn(series: FieldReader, version: WriteVersion, symbols: readonly string[]): Labels {
-  const [pairs, references]: [string[], number[]] = [[], []];
+  const pairs: string[] = [];
+  const references: number[] = [];
   while (series.next() && series.field === labelsField) {
     if (version === 2) series.varints(references);
     else for (const label = series.message(); label.next();) pairs.push(label.text());
@@ -120,7 +122,10 @@ export function halvesOf(message: Uint8Array, version: WriteVersion): Uint8Array
 }
 
 function encode(items: readonly Item[], version: WriteVersion): Uint8Array {
-  const [symbols, rest, series, references] = [new ByteWriter(), new ByteWriter(), new ByteWriter(), new ByteWriter()];
+  const symbols = new ByteWriter();
+  const rest = new ByteWriter();
+  const series = new ByteWriter();
+  const references = new ByteWriter();
   let symbolsCount = 0;
   const addSymbol = (text: string): number => {
     writeBytes(symbols, requestFields.symbol, text);

@@ -30,7 +30,8 @@ export function specialValueBits(text: string): ValueBits | undefined {
   const known = spellings.get(text.toLowerCase());
   if (known) return known;
   const [, highText = '', lowText = ''] = /^nan\(([0-9a-f]{8})([0-9a-f]{8})\)$/i.exec(text) ?? [];
-  const [high, low] = [Number.parseInt(highText, 16), Number.parseInt(lowText, 16)];
+  const high = Number.parseInt(highText, 16);
+  const low = Number.parseInt(lowText, 16);
   const magnitude = high % signBit;
   return magnitude > infinityHigh || (magnitude === infinityHigh && low > 0) ? { high, low } : undefined;
 }

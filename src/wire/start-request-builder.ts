@@ -22,7 +22,8 @@ export class StartRequestBuilder {
 
   /** Adds the floats from `first` until before `end`. `labelFields`: from `encodeLabelFields`. */
   addFloats(labelFields: Uint8Array, floats: FloatColumns, first: number, end: number): void {
-    const [message, sample] = [this.#begin(labelFields), this.#field];
+    const message = this.#begin(labelFields);
+    const sample = this.#field;
     for (let i = first; i < end; i++) {
       sample.clear();
       writeHalves(

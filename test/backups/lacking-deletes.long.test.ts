@@ -19,7 +19,8 @@ async function remove({ url }: TestNode, name: string): Promise<void> {
 }
 
 test('a sync names each delete that the other site lacks, and fails if corrected values lose', async (t) => {
-  const [first, second] = [await startTestNode(), await startTestNode()];
+  const first = await startTestNode();
+  const second = await startTestNode();
   const shell = new Shell();
   t.after(() => Promise.all([first.node.close(), second.node.close(), shell.close()]));
   await Promise.all([first.node.ready, second.node.ready]);

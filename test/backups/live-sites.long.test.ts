@@ -69,10 +69,8 @@ test('only an outage is filled, without loopback targets, also from a backup and
 });
 
 test('the same rule is enough, and --mirror copies all', async (t) => {
-  const [source, destination] = [
-    await site(t, 'a', [rule], always, 1),
-    await site(t, 'b', [job('other'), rule], always, 2),
-  ];
+  const source = await site(t, 'a', [rule], always, 1);
+  const destination = await site(t, 'b', [job('other'), rule], always, 2);
   assert.match(await timbala(['sync', source, destination]), /^Nothing was stored.*\nLeft out: 72 h /);
   await timbala(['sync', source, destination, '--mirror']);
   assert.equal((await timesAt(destination, 'localhost:9100', 1)).length, (3 * dayMs) / 15_000);
@@ -98,7 +96,8 @@ test('a standby that watches itself, a hub that scrapes, a restored copy and old
 test('a delete on one site stops a sync, and so does a presence that cannot be read', async (t) => {
   const hour: Times = [[firstMs, firstMs + hourMs]];
   const closed = { 'allow-anonymous': 'write,backup' };
-  const [source, destination] = [await site(t, 'a', [rule], hour, 1, closed), await site(t, 'b', [rule], hour, 2)];
+  const source = await site(t, 'a', [rule], hour, 1, closed);
+  const destination = await site(t, 'b', [rule], hour, 2);
   assert.match(
     await timbala(['sync', source, destination], 1),
     /SYNC_INCOMPLETE: the times at which each site has scraped/,

@@ -31,7 +31,9 @@ async function timbalaThrough(connect: typeof connectRunning, words: readonly st
   const command = parseBackupCommand(words, {});
   assert.ok(command.kind === 'backups');
   let said = '';
-  const [clock, random, say] = [new SystemClock(), new SystemRandom(), (text: string): void => void (said += text)];
+  const clock = new SystemClock();
+  const random = new SystemRandom();
+  const say = (text: string): void => void (said += text);
   const ports = { clock, random, isTerminal: false, print: say, tell: say, openObjects: openObjectStore };
   return runBackupCommand(command, {
     ...ports,
@@ -77,7 +79,9 @@ async function correct(node: TestNode): Promise<void> {
 
 /** Two places: one with a wrong value, and one that also has a newer backup with its correction. */
 async function corrected(t: TestContext): Promise<{ node: TestNode; before: string; both: string; older: string }> {
-  const [node, before, both] = [await start(t), newPlace(), newPlace()];
+  const node = await start(t);
+  const before = newPlace();
+  const both = newPlace();
   await write(node, 9999);
   nameIn(await backUp(node, before));
   const older = `--backup=${nameIn(await backUp(node, both))}`;
@@ -170,7 +174,8 @@ test('a restore hands deletes on to all members, and they go on with the next ba
 
 test('a site that has missed a delete brings its samples back to none, although it has heard of it since', async (t) => {
   const { node, both } = await corrected(t);
-  const [missed, successor] = [await start(t), await start(t)];
+  const missed = await start(t);
+  const successor = await start(t);
   await write(missed, 9999);
   await restore(successor, both);
   assert.doesNotMatch(await timbala('sync', node.url, missed.url), asks);
@@ -179,7 +184,9 @@ test('a site that has missed a delete brings its samples back to none, although 
 
 test('a delete in the day in which retention ends is in the next backup', async (t) => {
   const retention = `${Math.ceil((Date.now() - sampleMs) / hourMs) + 10}h`;
-  const [node, next, place] = [await start(t, undefined, { retention }), await start(t), newPlace()];
+  const node = await start(t, undefined, { retention });
+  const next = await start(t);
+  const place = newPlace();
   await postWrite(node.url, writeBody([oneSample({ __name__: 'now' }, Date.now(), 1)]));
   await write(node, 9999);
   await backUp(node, place);
@@ -190,7 +197,9 @@ test('a delete in the day in which retention ends is in the next backup', async 
 });
 
 test('sync and compare leave out the state of rules, and a restore brings it', async (t) => {
-  const [first, second, place] = [await start(t), await start(t), newPlace()];
+  const first = await start(t);
+  const second = await start(t);
+  const place = newPlace();
   const state = 'timbala_rule_group_slot';
   await write(first, 1);
   await write(first, 2, state);
@@ -224,7 +233,8 @@ test('a node refuses a place that is not mounted, also after a restart, and a pa
 const copyOf = (disk: SimDisk): SimDisk => Object.assign(disk.afterCrash(undefined), { identityText: 'copy' });
 
 test('the copy of a single node says on Status that it makes no backups, until it takes over', async (t) => {
-  const [original, place] = [await start(t), newPlace()];
+  const original = await start(t);
+  const place = newPlace();
   await write(original, 1);
   nameIn(await backUp(original, place));
   const listed = await timbala('backup', 'list', `--from=${place}`);
@@ -239,7 +249,8 @@ test('the copy of a single node says on Status that it makes no backups, until i
 });
 
 test('a clone of the whole disk is refused when the original has made a backup', async (t) => {
-  const [original, place] = [await start(t), newPlace()];
+  const original = await start(t);
+  const place = newPlace();
   nameIn(await backUp(original, place));
   const clone = await start(t, original.disk.afterCrash(undefined));
   nameIn(await backUp(original, place));
@@ -247,7 +258,8 @@ test('a clone of the whole disk is refused when the original has made a backup',
 });
 
 test('a node that has lost a day says how to release the backup that has it', async (t) => {
-  const [original, place] = [await start(t), newPlace()];
+  const original = await start(t);
+  const place = newPlace();
   nameIn(await backUp(original, place));
   const setBack = await start(t, original.disk.afterCrash(undefined));
   await write(original, 1);
@@ -263,7 +275,8 @@ test('a node that has lost a day says how to release the backup that has it', as
 });
 
 test('a cluster makes the scheduled backup that is due in the location of the node from which it has grown', async (t) => {
-  const [single, place] = [await start(t, new SimDisk(), {}, undefined, -2 * dayMs), newPlace()];
+  const single = await start(t, new SimDisk(), {}, undefined, -2 * dayMs);
+  const place = newPlace();
   await write(single, 1);
   nameIn(await backUp(single, place));
   await single.node.close();

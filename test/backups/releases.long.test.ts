@@ -34,7 +34,8 @@ async function assertRestores(location: string, folder: string): Promise<void> {
 
 for (const { version, folder } of releasesWith('node')) {
   test(`a backup of what ${version} wrote gives its answers`, async () => {
-    const [disk, location] = [loadDisk(join(folder, 'node')), join(scratch.directory, version)];
+    const disk = loadDisk(join(folder, 'node'));
+    const location = join(scratch.directory, version);
     await answersOf(disk, true);
     assert.match((await runOn(disk, `backup --to=${location}`)).output, /is complete/);
     await assertRestores(location, folder);
@@ -43,7 +44,8 @@ for (const { version, folder } of releasesWith('node')) {
 
 for (const { version, folder } of releasesWith('backup')) {
   test(`a backup that ${version} made is restored, and its owner continues it, but a copy does not`, async () => {
-    const [disk, location] = [loadDisk(join(folder, 'backup/node')), join(scratch.directory, `by-${version}`)];
+    const disk = loadDisk(join(folder, 'backup/node'));
+    const location = join(scratch.directory, `by-${version}`);
     cpSync(join(folder, 'backup/location'), location, { recursive: true });
     await assertRestores(location, folder);
     await answersOf(disk);

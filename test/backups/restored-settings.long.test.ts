@@ -103,7 +103,8 @@ test("a node with files of its own keeps to them, and a tenant's restore brings 
 });
 
 test('the node leaves limits out, and removes marks, if a command sends all documents', async (t) => {
-  const [{ origin }, node] = [await saved(t, 1), await start(t)];
+  const { origin } = await saved(t, 1);
+  const node = await start(t);
   const connect = ({ url }: TestNode) => connectRunning(url, new SystemClock(), new SystemRandom());
   assert.equal(await connect(node).storeDocuments(await connect(origin).documents()), 2);
   assert.doesNotMatch(await run('config list', node), /limits|config-file/);

@@ -78,7 +78,8 @@ export async function repaired(cluster: LocalCluster): Promise<void> {
 /** Writes samples of every kind, one a minute for an hour. */
 export async function writeHour(url: string, startMs: number): Promise<void> {
   const timestampsMs = Array.from({ length: 60 }, (_, minute) => startMs + minute * minuteMs);
-  const [builder, withStarts] = [new WriteRequestBuilder(), new StartRequestBuilder()];
+  const builder = new WriteRequestBuilder();
+  const withStarts = new StartRequestBuilder();
   for (let shop = 0; shop < shopsCount; shop++) {
     const labels = (name: string, more = {}): Uint8Array =>
       encodeLabelFields(Object.entries<string>({ __name__: name, ...more, shop: `${shop}` }));
@@ -120,7 +121,8 @@ async function ask(url: string, path: string, form: Record<string, string>): Pro
 
 /** What queries show of an hour of `writeHour`. Fails if a kind is missing. */
 export async function readHour(url: string, startMs: number): Promise<unknown[][]> {
-  const [start, end] = [`${startMs / 1000}`, `${(startMs + hourMs - 1000) / 1000}`];
+  const start = `${startMs / 1000}`;
+  const end = `${(startMs + hourMs - 1000) / 1000}`;
   const query = (text: string): Promise<unknown[]> => ask(url, 'query', { query: text, time: end });
   const answers = [
     await query('shop_heat[1h]'),

@@ -24,7 +24,8 @@ const seriesCountAt = async (url: string): Promise<number> =>
   (await ask<object[]>(url, 'series', { 'match[]': '{job="shop"}' })).length;
 
 test('a sync that would double forwarded series is refused, and one that has run before goes on', async (t) => {
-  const [edge, hub] = [await site(t, { site: 'north', __replica__: 'a' }), await site(t)];
+  const edge = await site(t, { site: 'north', __replica__: 'a' });
+  const hub = await site(t);
   await write(edge, up());
   await write(hub, up({ site: 'north' }));
   assert.match(
@@ -41,7 +42,8 @@ test('a sync that would double forwarded series is refused, and one that has run
 
 test('with equal external labels, a series that has more or fewer of them stops a sync in both directions', async (t) => {
   const external = { cluster: 'eu', region: 'west' };
-  const [first, second] = [await site(t, external), await site(t, external)];
+  const first = await site(t, external);
+  const second = await site(t, external);
   const pushed = (more: object = {}) => oneSample({ __name__: 'orders', job: 'shop', ...more }, timeMs, 1);
   // Scraped series are stored with the labels, and only pushed ones get them on the way.
   await write(first, up(external), pushed());
@@ -56,11 +58,9 @@ test('with equal external labels, a series that has more or fewer of them stops 
 });
 
 test('a site with the same external labels is a mirror, and stored ones keep sites apart', async (t) => {
-  const [first, mirror, south] = [
-    await site(t, { site: 'north' }),
-    await site(t, { site: 'north' }),
-    await site(t, { site: 'south' }),
-  ];
+  const first = await site(t, { site: 'north' });
+  const mirror = await site(t, { site: 'north' });
+  const south = await site(t, { site: 'south' });
   await write(first, up());
   await write(south, up({ site: 'south' }));
   for (const source of [first, south])
@@ -71,7 +71,8 @@ test('a site with the same external labels is a mirror, and stored ones keep sit
 test('a sync names the tokens that the second site lacks', async (t) => {
   const keyFile = newKeyFile();
   const given = { 'key-file': keyFile, 'allow-anonymous': 'write' };
-  const [first, second] = [await site(t, {}, given), await site(t, {}, given)];
+  const first = await site(t, {}, given);
+  const second = await site(t, {}, given);
   await timbala(['token', 'create', 'grafana', '--role=read', `--key-file=${keyFile}`, `--http-addr=${first}`]);
   await write(first, up());
   assert.match(

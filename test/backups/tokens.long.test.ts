@@ -17,7 +17,9 @@ const skip = !prometheus && 'SKIPPED, NOT PROVED: prometheus is not on the PATH'
 
 test('after a restore, senders go on with their old tokens and lose nothing', { skip }, async (t) => {
   const shell = new Shell();
-  const [key, directory, port] = [join(shell.directory, 'key'), join(shell.directory, 'node'), await freePort()];
+  const key = join(shell.directory, 'key');
+  const directory = join(shell.directory, 'node');
+  const port = await freePort();
   const run = (line: string): Promise<string> =>
     shell.run(line, {}, { TIMBALA_KEY_FILE: key, TIMBALA_HTTP_ADDR: `127.0.0.1:${port}` });
   await run('timbala key create key');

@@ -23,7 +23,8 @@ async function healed(site: BucketSite): Promise<void> {
 /** Of the part with the oldest samples. */
 function pathOf({ disk }: Machine, name: string): string {
   const isOldest = (id: string): boolean => {
-    const [file, bytes] = [disk.open(`parts/${id}/meta.json`, 'read'), Buffer.alloc(4096)];
+    const file = disk.open(`parts/${id}/meta.json`, 'read');
+    const bytes = Buffer.alloc(4096);
     file.read(bytes, 0);
     file.close();
     return bytes.includes(`${oldestMs + hourMs}`);

@@ -126,10 +126,8 @@ export async function runBucketCluster(queriesCount: number, tell: (line: string
   await moveAll(cluster.nodes);
   // Late samples and a delete come to parts that have moved.
   await Promise.all(urls.map((url) => send(url, arriving(true))));
-  const [start, end] = [
-    seconds((bordersMs[1] as number) - 3 * hourMs),
-    seconds((bordersMs[1] as number) + 20 * minuteMs),
-  ];
+  const start = seconds((bordersMs[1] as number) - 3 * hourMs);
+  const end = seconds((bordersMs[1] as number) + 20 * minuteMs);
   for (const url of urls)
     await post(
       url,

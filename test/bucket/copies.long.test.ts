@@ -64,7 +64,8 @@ test('a directory that has moved uploads nothing again, and frees its old object
 });
 
 test('the objects of a lost store are removed on request, but not those of a member or of this node', async () => {
-  const [lost, store] = [await movedStore(), await movedStore()];
+  const lost = await movedStore();
+  const store = await movedStore();
   for (const [key, object] of lost.bucket.stored) store.bucket.stored.set(key, object);
   const registrationKey = `stores/${lost.moves.store}`;
   const registration = Buffer.from(store.bucket.stored.get(registrationKey)?.bytes ?? []).toString();

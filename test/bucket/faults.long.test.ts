@@ -47,7 +47,8 @@ for (const [way, afterMs] of [
     for (let step = 1; step <= 2 * operationsCount + requestsCount; step++) {
       const store = await stored.copy({ isAlone: true });
       const { disk } = store.world;
-      const [kind, number] = [step <= operationsCount ? 'crash' : 'io', ((step - 1) % operationsCount) + 1] as const;
+      const kind = step <= operationsCount ? 'crash' : 'io';
+      const number = ((step - 1) % operationsCount) + 1;
       if (step <= 2 * operationsCount) disk.fault = { atOperation: disk.operationsCount + number, kind };
       // The request on its way still arrives, and no later one does.
       store.bucket.faultOf = () => {

@@ -30,10 +30,8 @@ export async function runBesideLastRelease(tell: (line: string) => void): Promis
   assert.ok(expected.series.length > 0 && expected.warnings.length === 0);
 
   const startInPlace = async (checkout: string | undefined): Promise<LocalNode> => {
-    const [gossipPort, peers] = [
-      Number(lost.gossipAddress.split(':')[1]),
-      cluster.nodes.map((each) => each.gossipAddress),
-    ];
+    const gossipPort = Number(lost.gossipAddress.split(':')[1]);
+    const peers = cluster.nodes.map((each) => each.gossipAddress);
     const { label, directory } = lost;
     const node = await LocalNode.prepare({ label, directory, gossipPort, peers, checkout, extraArguments });
     cluster.nodes[2] = node;

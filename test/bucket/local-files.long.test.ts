@@ -32,7 +32,9 @@ function noise(random: SeededRandom, seriesCount: number): SeriesSource {
 }
 
 test('they equal those of the store that has moved it, and little else is read', async () => {
-  const [disk, bucket, objects] = [new SimDisk(), new SimBucket(new SimClock(0)), 'store/name'];
+  const disk = new SimDisk();
+  const bucket = new SimBucket(new SimClock(0));
+  const objects = 'store/name';
   const window = { startMs: 0, endMs: 32 * dayMs };
   const summary = writeTestPart(disk, 'local', window, noise(new SeededRandom(1), 700)) ?? assert.fail();
   const run = async <Result>(steps: Steps<Result>): Promise<Result> => runWithoutPause(steps);

@@ -67,7 +67,8 @@ test('a day without changes makes no request but those of the check for damage',
 
 test('small changes download little and upload nothing; a large one replaces the objects of its part only', async () => {
   const store = await (await BucketStore.filled({ ...asMember, seriesCount: 100, samplesCount: 2000 })).configure();
-  const [before, { partsBytes }] = [store.inBucket(), store.moves];
+  const before = store.inBucket();
+  const { partsBytes } = store.moves;
   store.bucket.readBytes = 0;
   await store.write([{ series: 50, timestampMs: oldMs + hourMs, bits: 1n }]);
   await store.flush();

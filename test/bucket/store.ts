@@ -59,7 +59,10 @@ export class BucketStore {
   readonly #options: WorldOptions;
 
   private constructor(world: World, bucket: SimBucket, { model, options }: Opening) {
-    [this.world, this.bucket, this.model, this.#options] = [world, bucket, model, options];
+    this.world = world;
+    this.bucket = bucket;
+    this.model = model;
+    this.#options = options;
   }
 
   static async #open(opening: Opening): Promise<BucketStore> {
@@ -145,7 +148,8 @@ export class BucketStore {
   }
 
   startFrom(disk: SimDisk, stored = this.bucket.stored, options = this.#options): Promise<BucketStore> {
-    const [nowMs, model] = [this.world.clock.nowMs(), new Map(this.model)];
+    const nowMs = this.world.clock.nowMs();
+    const model = new Map(this.model);
     return BucketStore.#open({ disk, nowMs, model, stored, options });
   }
 

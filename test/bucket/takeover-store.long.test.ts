@@ -50,7 +50,8 @@ test('of a window, the current parts are taken, a late sample counts once, and s
   const lost = await lostStore({ seriesCount: 20, samplesCount: 500 });
   for (let series = 0; series < 4; series++) await lost.delete(series, oldMs, oldMs + 32 * dayMs);
   await lost.pass(2 * hourMs);
-  const [timestampMs, bits] = [oldMs + 1, lost.model.get(`9 ${oldMs + 1}`) ?? 0n];
+  const timestampMs = oldMs + 1;
+  const bits = lost.model.get(`9 ${oldMs + 1}`) ?? 0n;
   await lost.write([9, 30].map((series) => ({ series, timestampMs, bits })));
   await lost.flush();
   await lost.pass(2 * hourMs);
@@ -159,7 +160,8 @@ test('nothing is committed if an object is missing, cut or damaged where it is r
 test('a crash or an error at every step of the disk, and each fault at every request: the next attempt completes it', async (t) => {
   const lost = await lostStore({ seriesCount: 2, samplesCount: 5 });
   const trial = await heirOf(lost);
-  const [operationsBefore, requestsBefore] = [trial.world.disk.operationsCount, trial.bucket.requests.length];
+  const operationsBefore = trial.world.disk.operationsCount;
+  const requestsBefore = trial.bucket.requests.length;
   await takeOver(trial);
   const operationsCount = trial.world.disk.operationsCount - operationsBefore;
   const requestsCount = trial.bucket.requests.length - requestsBefore;

@@ -9,7 +9,8 @@ import { BucketSite, windowsMs } from './site.ts';
 const [oldestMs, middleMs, newestMs] = windowsMs;
 
 async function remove(site: BucketSite, id: string, startMs: number, endMs: number): Promise<void> {
-  const [start, end] = [String(startMs / secondMs), String(endMs / secondMs)];
+  const start = String(startMs / secondMs);
+  const end = String(endMs / secondMs);
   const asked = new URLSearchParams({ 'match[]': `{id="${id}"}`, start, end });
   await site.site.insist(site.node(0), `POST /api/v1/admin/tsdb/delete_series?${asked}`);
   site.samples = site.samples.filter(({ series, timeMs }) => series !== id || timeMs < startMs || timeMs > endMs);

@@ -55,7 +55,8 @@ export class Fleet {
   async scrape(url: string, reach: (timeMs: number) => void): Promise<void> {
     let next = 0;
     const connection = async (): Promise<void> => {
-      const [client, body] = [openClient(url), new ScrapeBody()];
+      const client = openClient(url);
+      const body = new ScrapeBody();
       while (next < this.podsCount) {
         const place = next++;
         const timeMs = this.endMs + Math.floor((place / this.podsCount) * intervalMs);
@@ -70,7 +71,8 @@ export class Fleet {
   }
 
   #fill(body: ScrapeBody, place: number, timeMs: number): Uint8Array {
-    const [{ pod, age }, { sums }] = [this.#podAt(place), this];
+    const { pod, age } = this.#podAt(place);
+    const { sums } = this;
     return body.with(pod, timeMs, (index) => {
       const value = valueOf(pod, index, age);
       sums[index % metricsCount] = (sums[index % metricsCount] as number) + value;

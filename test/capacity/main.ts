@@ -79,7 +79,8 @@ const { values, positionals } = parseArgs({
     'node-option': { type: 'string', multiple: true, default: [] },
   },
 });
-const [[course = ''], scale] = [positionals, Number(values.scale)];
+const [course = ''] = positionals;
+const scale = Number(values.scale);
 if (Object.hasOwn(scrapesOf, course) && scale >= scaleMin && scale <= 1) {
   const directory = temporaryDirectory('capacity');
   const faults = await runTrial(course as Course, scale, directory, values['node-option']).finally(() =>

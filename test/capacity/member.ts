@@ -48,7 +48,8 @@ export class Member {
   static async prepare(options: MemberOptions): Promise<Member> {
     const { directory } = options;
     mkdirSync(directory, { recursive: true });
-    const [clockFile, config] = [join(directory, 'clock'), join(directory, 'prometheus.yml')];
+    const clockFile = join(directory, 'clock');
+    const config = join(directory, 'prometheus.yml');
     writeFileSync(config, 'rule_files: [rules.yml]\n');
     writeFileSync(join(directory, 'rules.yml'), rulesOf(options.rulesIntervalMs));
     const gossipPort = await freePort();

@@ -20,7 +20,8 @@ const seriesPerCount = 100_000;
 const metricsPerSum = 8;
 const replayMsMax = 3 * hourMs;
 /** A merge takes at least this fraction of a processor. The member looks for one every 15 s. */
-const [busyFractionMin, idleSecondsMax] = [0.5, 45];
+const busyFractionMin = 0.5;
+const idleSecondsMax = 45;
 
 const secondsOf = (timeMs: number): string => String(timeMs / secondMs);
 
@@ -61,7 +62,8 @@ export class CapacityRun {
   }
 
   async #load(scrapesCount: number): Promise<void> {
-    const [fleet, { node }] = [this.#fleet, this.#member];
+    const fleet = this.#fleet;
+    const { node } = this.#member;
     const scrape = (): Promise<void> => fleet.scrape(node.url, (timeMs) => this.#member.reach(timeMs));
     await node.spawn();
     await node.ready();
@@ -111,7 +113,8 @@ export class CapacityRun {
 
   /** Lets the time pass after which no more samples are expected for the window, and waits for the merge that the member then begins. */
   async #merge(): Promise<void> {
-    const [member, fleet] = [this.#member, this.#fleet];
+    const member = this.#member;
+    const fleet = this.#fleet;
     member.reach(fleet.endMs + windowSettleMs + minuteMs);
     const isOfWindow = ({ event, samplesCount }: LogLine): boolean =>
       event === 'parts-merged' && Number(samplesCount) >= fleet.samplesCount / 2;
@@ -148,7 +151,8 @@ export class CapacityRun {
   /** `samplesCount`: those that the phase deals with, if they are not all so far. */
   async #phase(name: string, work: () => Promise<unknown>, samplesCount?: number): Promise<void> {
     const { process: running } = this.#member.node;
-    const [startMs, before] = [performance.now(), running.cpuSeconds()];
+    const startMs = performance.now();
+    const before = running.cpuSeconds();
     const usage = await usageDuring(running.pid, work);
     const total = running.cpuSeconds() - before;
     this.cpuSeconds.set(name, total);

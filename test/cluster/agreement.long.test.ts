@@ -53,10 +53,8 @@ async function ask(url: string, parameters: Readonly<Record<string, string>>): P
 }
 
 async function compare(parameters: Readonly<Record<string, string>>): Promise<void> {
-  const [found, expected] = [
-    await ask(pick(random, site.cluster.running).url, parameters),
-    await ask(site.single.url, parameters),
-  ];
+  const found = await ask(pick(random, site.cluster.running).url, parameters);
+  const expected = await ask(site.single.url, parameters);
   assert.equal(difference(found, expected, 1e-12), undefined, `${JSON.stringify(parameters)}, seed ${testSeed}`);
 }
 

@@ -293,7 +293,8 @@ export function deleted(awayIndex: number, takenAtIndex: number): Fault {
     afterMs: restMs,
     async happen(stage) {
       const { fleet, journal } = stage;
-      const [away, takenAt] = [fleet.node(awayIndex), fleet.node(takenAtIndex)];
+      const away = fleet.node(awayIndex);
+      const takenAt = fleet.node(takenAtIndex);
       const timestampMs = Date.now() - 10 * hourMs;
       await writeDeleted(away, timestampMs, 2);
       await away.kill();

@@ -26,7 +26,8 @@ const historyEndMs = Math.max(...written.map(({ meta }) => meta.endMs));
 
 /** The digests of the old samples in a data directory, from parts that pass their check. */
 function digestsIn(directory: string): string[] {
-  const [disk, kernel] = [new NodeDisk(directory), new PagesKernel(loadTestModule('pages'))];
+  const disk = new NodeDisk(directory);
+  const kernel = new PagesKernel(loadTestModule('pages'));
   const digests = readdirSync(join(directory, 'parts')).flatMap((name) => {
     using part = openPart(disk, `parts/${name}`, kernel, new PartCaches());
     if (part.meta.startMs >= historyEndMs) return [];
@@ -93,7 +94,8 @@ test('a node with a GiB starts no helper', async (t) => {
 
 test('the helpers of a sender read from the bucket, and leave out what is deleted', async (t) => {
   const directory = temporaryDirectory('bucket');
-  const [url, configFile] = [join(directory, 'bucket'), join(directory, 'timbala.yml')];
+  const url = join(directory, 'bucket');
+  const configFile = join(directory, 'timbala.yml');
   mkdirSync(url);
   writeFileSync(configFile, JSON.stringify({ timbala: { bucket: { url, after: '1d' } } }));
   const cluster = await founded(t, '16GiB', `--config-file=${configFile}`);
@@ -123,10 +125,8 @@ test('a restore checks the one part of a day in several threads', async (t) => {
   mkdirSync(join(from, 'data'), { recursive: true });
   writeHistory(join(from, 'data'), { windowsCount: 1, seriesCount: 2200, intervalMs: 15 * secondMs, daysCount: 1 });
   const extraArguments = ['--processors=16', '--memory=16GiB'];
-  const [origin, node] = [
-    await startTimbala({ directory: from }),
-    await startTimbala({ directory: to, extraArguments }),
-  ];
+  const origin = await startTimbala({ directory: from });
+  const node = await startTimbala({ directory: to, extraArguments });
   t.after(() => Promise.all([origin.kill(), node.kill()]).then(() => removeDirectory(directory)));
   await timbala(['backup', `--to=${place}`, `--http-addr=${origin.url}`]);
   await timbala(['restore', `--from=${place}`, `--http-addr=${node.url}`]);

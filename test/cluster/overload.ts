@@ -33,18 +33,22 @@ const percent = (share: number): string => `${Math.round(100 * share)} %`;
 /** Returns a function that tells how many cores the members and this process have used since. */
 function watchCores({ fleet }: Stage): () => { members: number; text: string } {
   const membersSeconds = (): number => fleet.members.reduce((sum, node) => sum + node.process.cpuSeconds(), 0);
-  const [startedMs, membersBefore, ownBefore] = [performance.now(), membersSeconds(), process.cpuUsage()];
+  const startedMs = performance.now();
+  const membersBefore = membersSeconds();
+  const ownBefore = process.cpuUsage();
   return () => {
     const seconds = (performance.now() - startedMs) / secondMs;
     const { user, system } = process.cpuUsage(ownBefore);
-    const [members, own] = [(membersSeconds() - membersBefore) / seconds, (user + system) / 1e6 / seconds];
+    const members = (membersSeconds() - membersBefore) / seconds;
+    const own = (user + system) / 1e6 / seconds;
     return { members, text: `the members used ${members.toFixed(2)} cores, the test ${own.toFixed(2)}` };
   };
 }
 
 async function offer(stage: Stage, surge: Surge, offered: Offer): Promise<Outcome> {
   const { fleet, journal } = stage;
-  const [hintsBefore, deathsBefore] = [await fleet.total(hintsMetric), await fleet.total(deathsMetric)];
+  const hintsBefore = await fleet.total(hintsMetric);
+  const deathsBefore = await fleet.total(deathsMetric);
   const cores = watchCores(stage);
   fleet.isOverloaded = true;
   const outcome = await surge.offer(fleet.members, offered);
@@ -144,7 +148,8 @@ export const recovered: Fault = {
     await ordinary.happen(stage);
     await fleet.whole('members', 0);
     for (const what of ['writes', 'queries'] as const) {
-      const [beforeMs, nowMs] = [journal.medianMs(ordinaryName, what), journal.medianMs(name, what)];
+      const beforeMs = journal.medianMs(ordinaryName, what);
+      const nowMs = journal.medianMs(name, what);
       // A phase without any has no median, which fails too.
       if (!(nowMs <= slowdownMax * beforeMs))
         journal.violated(`${what} take ${nowMs.toFixed(1)} ms, and took ${beforeMs.toFixed(1)} before the overload`);

@@ -71,7 +71,9 @@ export class RecentSite {
   async counted(work: () => Promise<unknown>): Promise<(name: string) => number> {
     const pages = (): Promise<string[]> =>
       Promise.all(this.cluster.running.map(async ({ url }) => (await request(`${url}/metrics`)).text()));
-    const [before, , after] = [await pages(), await work(), await pages()];
+    const before = await pages();
+    await work();
+    const after = await pages();
     return (name) => totalIn(after, name) - totalIn(before, name);
   }
 

@@ -54,7 +54,8 @@ export class ScrapedTargets {
     const endMs = Date.now() - intervalMs;
     const found = await new PrometheusApi(url).raw('elapsed_seconds_total{job="scraped"}[1d]', endMs);
     if (found.length !== targetsCount) this.#journal.violated(`${name} has ${found.length} scraped series`);
-    let [slotsCount, excusedCount] = [0, 0];
+    let slotsCount = 0;
+    let excusedCount = 0;
     for (const { metric, values } of found) {
       const timesMs = new Set(values.map(([seconds]) => Math.round(seconds * secondMs)));
       const [firstMs = 0] = timesMs;

@@ -111,7 +111,8 @@ export class Stage {
   async begin(): Promise<void> {
     if (this.#beginsWith) for (const node of this.fleet.nodes) node.program = release(this.#beginsWith);
     if (this.#targets) {
-      const [file, host] = [join(this.#root, 'config.yml'), this.#hostAddress];
+      const file = join(this.#root, 'config.yml');
+      const host = this.#hostAddress;
       writeFileSync(
         file,
         JSON.stringify({ ...(await this.#targets.listen(host)), ...(await this.#alerts?.listen(host)) }),

@@ -22,7 +22,9 @@ export const speaking = (version: number): Fault =>
 
 /** Each member takes histograms, and all give the same sum of them, now and in the end. */
 export const histogramsWritten = step('every member takes histograms', async ({ fleet, lastChecks }) => {
-  const [endMs, samplesCount, { members }] = [Date.now() - 5 * hourMs, 20, fleet];
+  const endMs = Date.now() - 5 * hourMs;
+  const samplesCount = 20;
+  const { members } = fleet;
   const histograms = countingHistograms(new SeededRandom(1), samplesCount, 9);
   for (const node of members) {
     const samples = histograms.map((each, at) =>

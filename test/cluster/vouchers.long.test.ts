@@ -41,7 +41,8 @@ async function write(): Promise<void> {
  * the reasons why reads have not asked one owner, where `complete` stands for none.
  */
 async function find(writesCount = 2): Promise<Set<string>> {
-  const [fromMs = 0, timeMs = 0] = [writtenMs.at(-writesCount), writtenMs.at(-1)];
+  const fromMs = writtenMs.at(-writesCount) ?? 0;
+  const timeMs = writtenMs.at(-1) ?? 0;
   const selector = `count_over_time(${containersMetric}[${timeMs - fromMs + 1}ms])`;
   const ask = async ({ url, label }: LocalNode, query: string): Promise<string[]> => {
     const form = { query, time: `${timeMs / secondMs}`, explain: 'true' };
@@ -76,7 +77,8 @@ const signal = (node: LocalNode, name: NodeJS.Signals): boolean => process.kill(
 before(async () => {
   const environment = clock.environmentIn(directory);
   cluster = await LocalCluster.start({ directory, nodesCount: 4, environment, extraArguments: ['--memory=1GiB'] });
-  [coordinator, owner] = [present(cluster.nodes[0], 'a member'), present(cluster.nodes[1], 'a member')];
+  coordinator = present(cluster.nodes[0], 'a member');
+  owner = present(cluster.nodes[1], 'a member');
   await clock.leap();
 });
 

@@ -33,7 +33,8 @@ export const countOf = async ({ url }: TestNode, metric: string): Promise<number
 export async function run(line: string, node?: TestNode): Promise<string> {
   let output = '';
   const print = (text: string): void => void (output += text);
-  const [clock, random] = [new SystemClock(), new SystemRandom()];
+  const clock = new SystemClock();
+  const random = new SystemRandom();
   const ports = { clock, random, print, tell: print, isTerminal: false, ask: undefined };
   try {
     const command = parseArguments(line.split(' '), { TIMBALA_HTTP_ADDR: node?.url });

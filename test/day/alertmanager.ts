@@ -26,7 +26,8 @@ export interface DayAlertmanager {
 export async function startAlertmanager(t: Ending, folder: string, shiftMs: number): Promise<DayAlertmanager> {
   if (!alertmanagerProgram)
     throw new Error("prometheus-alertmanager is not on the PATH; install Debian's package of that name");
-  const [address, config] = [await freeAddress(), join(folder, 'alertmanager.yml')];
+  const address = await freeAddress();
+  const config = join(folder, 'alertmanager.yml');
   writeFileSync(config, JSON.stringify({ route: { receiver: 'nobody' }, receivers: [{ name: 'nobody' }] }));
   const server = await ServerProcess.start({
     name: 'alertmanager',

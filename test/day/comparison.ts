@@ -80,7 +80,8 @@ export function differences(
   agrees?: ReturnType<typeof agreesWith>,
 ): Omit<Finding, 'server'>[] {
   return [...new Set([...ours.keys(), ...theirs.keys()])].flatMap((subject) => {
-    const [own, expected] = [ours.get(subject), theirs.get(subject)];
+    const own = ours.get(subject);
+    const expected = theirs.get(subject);
     if (own === undefined) return { kind: `${noun} that only Prometheus has`, subject, detail: `${expected}` };
     if (expected === undefined) return { kind: `${noun} that Prometheus does not have`, subject, detail: own };
     if (own === expected || agrees?.(subject, own, expected)) return [];

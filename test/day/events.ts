@@ -89,7 +89,8 @@ const ofTargets: readonly DayEvent[] = [
 
 const ofJobs: readonly DayEvent[] = [
   async ({ random, load }) => {
-    const [job, style] = [load.newName('job'), pick(random, ['usual', 'script'] as const)];
+    const job = load.newName('job');
+    const style = pick(random, ['usual', 'script'] as const);
     const target = await load.startExporter(job, style);
     load.addedJobs.set(job, target);
     const end = (): void => {

@@ -37,7 +37,8 @@ const isCache = (object) => Object.getOwnPropertyDescriptor(object, Symbol.toStr
 /** Returns a function that reads the size of the live heap. */
 function heapMeter() {
   const objects = allObjects();
-  const [caches, weakMaps] = [objects.filter(isCache), objects.filter(isWeakMap)];
+  const caches = objects.filter(isCache);
+  const weakMaps = objects.filter(isWeakMap);
   return () => {
     // They fill with the series of the targets that have gone, but only up to their bounds, so they are no leak.
     for (const cache of caches) cache.clear();

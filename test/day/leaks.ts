@@ -22,7 +22,8 @@ const size: LoadSize = {
   moreText: () => '',
   moreRules: {},
 };
-const [firstCount, lastCount] = [2000, 20_000];
+const firstCount = 2000;
+const lastCount = 20_000;
 const rolloutCount = 1000;
 const flushEveryCount = 2000;
 /** Growth that is no leak: compiled code and the lists of recent queries take up to 3 MiB. A target that stays would take some KiB. */
@@ -142,7 +143,8 @@ export async function runLeaks({ t, folder, names, findings, checkout }: Setting
     return usages;
   }
 
-  const [first, last] = [await usageAfter(firstCount), await usageAfter(lastCount)];
+  const first = await usageAfter(firstCount);
+  const last = await usageAfter(lastCount);
   for (const [index, node] of nodes.entries()) {
     const leaks: Finding[] = [];
     for (const [subject, { unit, amount }] of last[index] ?? []) {

@@ -46,7 +46,8 @@ const duration = (ms: number): string => `${ms / secondMs}s`;
  * patience: a series that has ended counts until it has left the range, and each server ends it at another moment.
  */
 export function shopRules(intervalMs: number, scrapeIntervalMs = intervalMs): Map<string, Rule[]> {
-  const [range, wait] = [`[${duration(10 * scrapeIntervalMs)}]`, duration(intervalMs)];
+  const range = `[${duration(10 * scrapeIntervalMs)}]`;
+  const wait = duration(intervalMs);
   const record = (name: string, expr: string): Rule => ({ record: name, expr });
   const alert = (name: string, expr: string): Rule => ({ alert: name, expr, for: wait, labels: { severity: 'page' } });
   return new Map(

@@ -34,7 +34,9 @@ export class NameServer {
     if (this.silentZone !== undefined && name.endsWith(this.silentZone)) return undefined;
     const address = this.addresses.get(name);
     const records = address && query.readUInt16BE(at) === typeA ? [address] : [];
-    const [found, noSuchName, nameOfQuestion] = [0x85_80, 0x85_83, 0xc0_00 + headerBytes];
+    const found = 0x85_80;
+    const noSuchName = 0x85_83;
+    const nameOfQuestion = 0xc0_00 + headerBytes;
     return Buffer.concat([
       words(query.readUInt16BE(0), address ? found : noSuchName, 1, records.length, 0, 0),
       query.subarray(headerBytes, at + 4),

@@ -33,7 +33,8 @@ import { QuietWatch } from './quiet.ts';
 import { prometheusProgram, type Server, ServerRoom } from './servers.ts';
 import { Stack } from './stack.ts';
 
-const [scrapeIntervalMs, ruleIntervalMs] = [4 * secondMs, 8 * secondMs];
+const scrapeIntervalMs = 4 * secondMs;
+const ruleIntervalMs = 8 * secondMs;
 /** Matches what the nodes should say about the bad objects, and their targets. */
 const ofBadObjects = /rogue|generated-object-rejected/;
 
@@ -67,7 +68,8 @@ class OperatorOutput {
 
   /** Each volume changes after a pause of its own. */
   async reach(server: Server, pause: () => unknown = () => undefined): Promise<void> {
-    const [folder, { config }] = [join(server.folder, 'operator'), this];
+    const folder = join(server.folder, 'operator');
+    const { config } = this;
     const ownFile = join(server.folder, 'prometheus.yml');
     mountVolume(join(folder, 'certs'), filesIn('certs'));
     await pause();
@@ -109,7 +111,8 @@ async function breaksAt(
 /** Finds the alerts that were pending or firing at any moment since then, and never in Prometheus. */
 async function falseAlerts(prometheus: Server, node: Server, sinceMs: number): Promise<Finding[]> {
   const query = `group by (alertname, job) (count_over_time(ALERTS{job!="timbala"}[${Date.now() - sinceMs}ms]))`;
-  const [own, theirs] = [await resultOf(node, query), new Map(await resultOf(prometheus, query))];
+  const own = await resultOf(node, query);
+  const theirs = new Map(await resultOf(prometheus, query));
   return own
     .filter(([subject]) => !theirs.has(subject) && !ofBadObjects.test(subject))
     .map(([subject]) => ({ server: node.name, kind: 'false alerts', subject, detail: 'around the kill' }));
@@ -125,7 +128,8 @@ export async function runOperatorDay({
 }: Setting): Promise<void> {
   assert.equal(withoutApiServer, false);
   process.env['CLUSTER_NAME'] = withPlaceholdersFilled('$(CLUSTER_NAME)');
-  const [room, random] = [new ServerRoom(t, folder), new SeededRandom(seed)];
+  const room = new ServerRoom(t, folder);
+  const random = new SeededRandom(seed);
   const pick = <Item>(all: readonly Item[]): Item => present(all[Math.floor(random.float() * all.length)], 'an item');
   const [prometheus, members] = await Promise.all([
     room.prometheus(

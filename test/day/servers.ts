@@ -73,10 +73,8 @@ export class Server {
   takeFiles(source: FileSource): void {
     let needsReload = false;
     for (const [name, content] of Object.entries(source.files(this.alertmanager.port, this.isPrometheus))) {
-      const [path, text] = [
-        join(this.folder, name),
-        typeof content === 'string' ? content : JSON.stringify(content, undefined, 1),
-      ];
+      const path = join(this.folder, name);
+      const text = typeof content === 'string' ? content : JSON.stringify(content, undefined, 1);
       if (this.#written.get(name) === text) continue;
       this.#written.set(name, text);
       writeFileSync(`${path}.new`, text);

@@ -73,11 +73,11 @@ export class Stack {
   }
 
   async #becomePod(role: RecordedObject): Promise<void> {
-    const [api, { name }, roles] = [this.#api, role.metadata, '/apis/rbac.authorization.k8s.io/v1'];
-    const [accounts, subjects] = [
-      '/api/v1/namespaces/default/serviceaccounts',
-      [{ kind: 'ServiceAccount', namespace: 'default', name }],
-    ];
+    const api = this.#api;
+    const { name } = role.metadata;
+    const roles = '/apis/rbac.authorization.k8s.io/v1';
+    const accounts = '/api/v1/namespaces/default/serviceaccounts';
+    const subjects = [{ kind: 'ServiceAccount', namespace: 'default', name }];
     await api.ask(accounts, { metadata: { name } });
     await api.ask(`${roles}/clusterroles`, role);
     await api.ask(`${roles}/clusterrolebindings`, {
@@ -115,7 +115,9 @@ export class Stack {
       metadata: { namespace, labels },
       spec,
     } = present(this.#services.get(name), name);
-    const [api, old, number] = [this.#api, this.pods.get(name), ++this.#podsCount];
+    const api = this.#api;
+    const old = this.pods.get(name);
+    const number = ++this.#podsCount;
     const pod = await new Exporter({
       name: `${name}-${number}`,
       ip: `${podNetwork}.${number}`,

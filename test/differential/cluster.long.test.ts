@@ -102,7 +102,9 @@ test(`a cluster answers as one node does (seed ${seed})`, async (t) => {
   const reference = await startTimbala({ directory: `${directory}/reference` });
   t.after(() => reference.kill());
   const comparison = new Comparison(cluster, reference);
-  const [a, b, c] = [comparison.node(0), comparison.node(1), comparison.node(2)];
+  const a = comparison.node(0);
+  const b = comparison.node(1);
+  const c = comparison.node(2);
 
   await comparison.send(0.4);
   await comparison.flush(b.url);

@@ -18,13 +18,15 @@ const failure = (error: string, httpStatus = 422): ApiAnswer<QueryData> => ({
 
 describe('answerDifference', () => {
   test('ignores the order of series, unless the query sorts', () => {
-    const [ab, ba] = [vector(['a', '1'], ['b', '2']), vector(['b', '2'], ['a', '1'])];
+    const ab = vector(['a', '1'], ['b', '2']);
+    const ba = vector(['b', '2'], ['a', '1']);
     assert.equal(answerDifference('x', ab, ba), undefined);
     assert.match(answerDifference('sort(x)', ab, ba) ?? '', /^order/);
   });
 
   test('finds a value that differs in its last digit', () => {
-    const [a, b] = [vector(['a', '0.1']), vector(['a', '0.10000000000000002'])];
+    const a = vector(['a', '0.1']);
+    const b = vector(['a', '0.10000000000000002']);
     assert.match(answerDifference('x', a, b) ?? '', /instead of/);
     assert.equal(answerDifference('x', a, a), undefined);
   });

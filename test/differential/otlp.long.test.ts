@@ -35,7 +35,9 @@ function randomMetrics(random: SeededRandom, endMs: number, aggregationTemporali
       return { bucketCounts, count: sum(bucketCounts), sum: 3.5, explicitBounds: [1e-7, 0.25, 1e21] };
     },
     exponentialHistogram: () => {
-      const [positive, negative, zeroCount] = [counts(9), counts(3), random.below(3)];
+      const positive = counts(9);
+      const negative = counts(3);
+      const zeroCount = random.below(3);
       return {
         scale: random.below(15) - 4,
         count: sum(positive) + sum(negative) + zeroCount,

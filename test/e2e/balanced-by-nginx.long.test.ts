@@ -17,7 +17,8 @@ const members = ['10.0.0.1', '10.0.0.2', '10.0.0.3'].map((host) => `server ${hos
 const byDefault = `upstream timbala { ${members} } server { listen 80; location / { proxy_pass http://timbala; } }`;
 
 describe('behind nginx', { skip: withoutNginx }, () => {
-  const [directory, key] = [temporaryDirectory('balancer'), newKeyFile()];
+  const directory = temporaryDirectory('balancer');
+  const key = newKeyFile();
   // An unknown field makes it nearly the 1 MiB that nginx takes by default, and costs the members nothing.
   const padding = bytesField(15, Buffer.alloc(1_000_000));
   const large = wrapSnappy(

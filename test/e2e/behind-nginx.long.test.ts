@@ -23,7 +23,8 @@ const locations = {
 };
 
 /** Their random values take 11 MB as chunks, which is more than a node holds back to give a response its length. */
-const [seriesCount, samplesCount] = [150, 10_000];
+const seriesCount = 150;
+const samplesCount = 10_000;
 const endMs = Date.now() - hourMs;
 
 describe('behind nginx', { skip: withoutNginx }, () => {

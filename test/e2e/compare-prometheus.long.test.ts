@@ -25,7 +25,8 @@ interface Series {
   readonly samples: readonly TestSample[];
 }
 
-const [prometheus, victoria] = [findPrometheus(2), findProgram('victoria-metrics')];
+const prometheus = findPrometheus(2);
+const victoria = findProgram('victoria-metrics');
 const scratch = new Scratch();
 const endMs = Math.floor(Date.now() / dayMs) * dayMs - dayMs;
 const startMs = endMs - 3 * dayMs;
@@ -142,7 +143,8 @@ suite('against Prometheus', { skip: !prometheus && 'SKIPPED, NOT PROVED: no prom
     address = `127.0.0.1:${(standIn.address() as AddressInfo).port}`;
   });
   beforeEach(() => {
-    [seen, changeResponse] = [[], (_, body) => body];
+    seen = [];
+    changeResponse = (_, body) => body;
   });
   after(() => Promise.all([server.kill(), standIn.close()]));
 
@@ -324,10 +326,8 @@ suite('against Prometheus', { skip: !prometheus && 'SKIPPED, NOT PROVED: no prom
       labels,
       samples: Array.from({ length: (toMs - fromMs) / 10_000 }, (_, i) => [nowMs + fromMs + 10_000 * i, 1]),
     });
-    const [up, alert] = [
-      { __name__: 'up', job: 'shop' },
-      { __name__: 'ALERTS', alertname: 'Full' },
-    ];
+    const up = { __name__: 'up', job: 'shop' };
+    const alert = { __name__: 'ALERTS', alertname: 'Full' };
     // The samples reach into the future, so that a slow machine still finds them in the last two minutes.
     const going = (labels: Series['labels']) => recent(labels, -3 * minuteMs, 5 * minuteMs);
     const ended = (instance: string) => recent({ ...up, instance }, -5 * minuteMs, -3 * minuteMs);

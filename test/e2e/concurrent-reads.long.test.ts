@@ -16,7 +16,8 @@ import { casesCount, testRandom } from '../support/seeds.ts';
 import { startTimbala } from '../support/servers.ts';
 
 const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? casesCount(1500, 100_000));
-const [writersCount, readersCount] = [2, 16];
+const writersCount = 2;
+const readersCount = 16;
 /** In disorder, so many samples fill all runs of a series, and then its buffer. */
 const stepsCount = 64;
 /** The series that nobody reads make a write long enough for a reader to meet it. */
@@ -82,7 +83,8 @@ class Run {
   async #read(clients: readonly Dispatcher[]): Promise<void> {
     const deleted = this.#sets.filter(({ state }) => state === 'deleted');
     const set = oneOf([...this.#sets.slice(-2 * writersCount), ...deleted.slice(-1)]);
-    const [before, due] = [set.state, [...set.acknowledgedSteps]];
+    const before = set.state;
+    const due = [...set.acknowledgedSteps];
     const query = `raced{set="${set.id}",series=~"0|${seriesCount - 1}"}[10m]`;
     const form = new URLSearchParams({ query, time: String((startMs + 5 * minuteMs) / secondMs) });
     const { body } = await oneOf(clients).request({ method: 'GET', path: `/api/v1/query?${form.toString()}` });

@@ -10,7 +10,9 @@ import { answerOf, heavyPaths, helpsCount, instantPath, loadFleet, loadHour } fr
 
 /** Data files decode these simple values so fast that there is less to share. */
 const latencyFractionsMax = { 'the head': 0.75, 'data files': 0.85 };
-const [warmUpCount, roundsCount, timesPerRound] = [6, 3, 5];
+const warmUpCount = 6;
+const roundsCount = 3;
+const timesPerRound = 5;
 
 /** A module for the node's threads, which loses each call for helpers. */
 const withoutHelpers = `const { postMessage } = MessagePort.prototype;
@@ -47,7 +49,8 @@ async function compareLatency(
 ): Promise<number> {
   for (const node of [helped, alone]) await latencyMs(node, path, warmUpCount);
   assert.equal(await answerOf(helped.url, path), await answerOf(alone.url, path));
-  const [timesMs, shares]: [number[], number[]] = [[], []];
+  const timesMs: number[] = [];
+  const shares: number[] = [];
   for (let round = 0; round < roundsCount; round++) {
     const ms = await latencyMs(helped, path, timesPerRound);
     timesMs.push(ms);
@@ -60,10 +63,8 @@ async function compareLatency(
 async function helpers(): Promise<void> {
   const extraArguments = ['--processors=2', '--memory=4GiB'];
   const environment = { NODE_OPTIONS: `--import=data:text/javascript;base64,${btoa(withoutHelpers)}` };
-  const [helped, alone] = [
-    await start('helped', { extraArguments }),
-    await start('alone', { extraArguments, environment }),
-  ];
+  const helped = await start('helped', { extraArguments });
+  const alone = await start('alone', { extraArguments, environment });
   await Promise.all(started.map(({ url }) => loadHour(url, endMs)));
   for (const [place, fractionMax] of Object.entries(latencyFractionsMax)) {
     for (const node of started) await (place === 'the head' ? node.quiet(minuteMs) : flush(node));

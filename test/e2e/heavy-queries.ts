@@ -22,7 +22,8 @@ export function heavyPaths(endMs: number): Record<string, string> {
   const query =
     'sum by (handler) (rate({job="shop", method!="GET_"}[5m]) / on (pod, handler, status) group_left ' +
     'rate({job="shop", method="GET_"}[5m]))';
-  const [start, end] = [String((endMs - hourMs) / secondMs), String(endMs / secondMs)];
+  const start = String((endMs - hourMs) / secondMs);
+  const end = String(endMs / secondMs);
   return {
     'an instant query': instantPath('sum by (handler) (rate({job="shop"}[1h]))', endMs),
     'a join': `/api/v1/query_range?${new URLSearchParams({ query, start, end, step: '30' })}`,

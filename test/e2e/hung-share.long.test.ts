@@ -15,7 +15,8 @@ import { timbalaLaunch } from '../support/servers.ts';
 
 const directory = temporaryDirectory('hung-share');
 after(() => removeDirectory(directory));
-const [folder, share] = [join(directory, 'share'), '/sys/dev'];
+const folder = join(directory, 'share');
+const share = '/sys/dev';
 mkdirSync(folder);
 const unshare = ['--map-root-user', '--mount'];
 const mount = `exec 3<>/dev/fuse && mount -ic -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 none ${share}`;

@@ -13,7 +13,8 @@ import { startS3Server, withoutS3 } from '../support/s3-server.ts';
 import { startTimbala } from '../support/servers.ts';
 
 const startMs = Date.UTC(2024, 0, 1);
-const [seriesCount, samplesCount] = [1300, 1000];
+const seriesCount = 1300;
+const samplesCount = 1000;
 
 test('blocks in a bucket are imported, and wrong keys are named', { skip: withoutS3 }, async (t) => {
   const shell = new Shell();

@@ -17,7 +17,9 @@ import { PrometheusApi } from '../support/prometheus-api.ts';
 import { programOf, repositoryRoot } from '../support/servers.ts';
 
 const windowMs = 32 * dayMs;
-const [windowsCount, seriesCount, samplesPerSeries] = [8, 200, 96];
+const windowsCount = 8;
+const seriesCount = 200;
+const samplesPerSeries = 96;
 const samplesPerWindow = seriesCount * samplesPerSeries;
 
 const directory = temporaryDirectory('import-kills');
@@ -75,7 +77,8 @@ for (const [seed, victim] of [
   [3, 'a member'],
 ] as const) {
   test(`an import goes on after a kill of ${victim}, seed ${seed}`, async () => {
-    const [random, path] = [new SeededRandom(seed), join(directory, `blocks-${seed}`)];
+    const random = new SeededRandom(seed);
+    const path = join(directory, `blocks-${seed}`);
     const windows = writeBlocks(path, seed);
     const first = startImport(path);
     const finishedCount = (): number => first.told.match(/^block /gm)?.length ?? 0;

@@ -134,7 +134,8 @@ async function compare(node: string, source: string, fromMs: number, endMs: numb
     ].map((query): [string, Record<string, string>] => ['query_range', { query, ...range }]),
   ];
   for (const [path, form] of questions) {
-    const [ours, theirs] = [await ask(node, path, form), await ask(source, path, form)];
+    const ours = await ask(node, path, form);
+    const theirs = await ask(source, path, form);
     assert.ok(theirs.length > 0 || form['query']?.startsWith('start_'), `Prometheus answers ${form['query']}`);
     assert.equal(ours.length, theirs.length, form['query']);
     for (const [i, series] of theirs.entries()) assert.deepEqual(ours[i], series);
@@ -148,7 +149,9 @@ async function importKilled(t: TestContext, compression: string, features: strin
     for (const server of servers) await server.kill();
     removeDirectory(root);
   });
-  const [port, directory, data] = [await freePort(), join(root, 'source'), join(root, 'source', 'data')];
+  const port = await freePort();
+  const directory = join(root, 'source');
+  const data = join(root, 'source', 'data');
   const config = scraping(await startTarget(t), port);
   const start = async (text: string, ...more: string[]): Promise<ServerProcess> => {
     const extraArguments = [
@@ -186,10 +189,8 @@ async function importKilled(t: TestContext, compression: string, features: strin
   const deletion = new URLSearchParams({ 'match[]': 'heat{room="deleted"}' });
   await fetch(`${source.url}/api/v1/admin/tsdb/delete_series`, { method: 'POST', body: deletion });
 
-  const [early, node] = [
-    await startTimbala({ directory: join(root, 'early') }),
-    await startTimbala({ directory: join(root, 'node') }),
-  ];
+  const early = await startTimbala({ directory: join(root, 'early') });
+  const node = await startTimbala({ directory: join(root, 'node') });
   servers.push(early, node);
   const runningMs = Date.now() - 1000;
   await importInto(early, data);
@@ -203,7 +204,8 @@ async function importKilled(t: TestContext, compression: string, features: strin
   await compare(node.url, source.url, fromMs, endMs);
   const starts = await ask(node.url, 'query', { query: 'start_timestamp(size)[2m:100ms]', time: String(endMs / 1000) });
   assert.equal(/,"[1-9]/.test(JSON.stringify(starts)), features.includes('st-storage'), 'start timestamps are kept');
-  const [ours, theirs] = [new PrometheusApi(node.url), new PrometheusApi(source.url)];
+  const ours = new PrometheusApi(node.url);
+  const theirs = new PrometheusApi(source.url);
   const recent = { query: 'orders_total', start: String(runningMs / 1000), end: String((endMs + hourMs) / 1000) };
   const { data: exemplars } = await theirs.call<unknown[]>('query_exemplars', recent);
   assert.equal(exemplars?.length, 1);
@@ -217,7 +219,8 @@ async function importKilled(t: TestContext, compression: string, features: strin
   const empty = await startTimbala({ directory: join(root, 'early') });
   servers.push(empty);
   await importInto(empty, join(data, 'snapshots', snapshot?.name ?? ''));
-  const [query, time] = ['{job=~"app|self"}[2h]', String(endMs / 1000)];
+  const query = '{job=~"app|self"}[2h]';
+  const time = String(endMs / 1000);
   for (const form of [
     { query, time },
     { query: 'start_timestamp(size)[1m:100ms]', time },

@@ -87,7 +87,8 @@ export type RouteRequest = readonly [path: string, init?: RequestInit];
 export function requestsFor(job: string): Record<QueryEndpoint, RouteRequest[]> {
   const all = `{job="${job}"}`;
   const match = `match[]=${all}`;
-  const [startMs, endMs] = [Date.now() - 60 * minuteMs, Date.now() + 60 * minuteMs];
+  const startMs = Date.now() - 60 * minuteMs;
+  const endMs = Date.now() + 60 * minuteMs;
   const api = (...paths: string[]): RouteRequest[] => paths.map((path) => [`/api/v1/${path}`]);
   const read = (type: ReadAnswerType): RouteRequest => {
     const query = { startMs, endMs, matchers: [{ name: 'job', operator: '=', value: job } as const] };

@@ -35,11 +35,10 @@ const exporter = createServer((_, response) =>
 await once(exporter.listen(0, '127.0.0.1'), 'listening');
 after(() => exporter.close());
 const ofTarget = { job: 'shop', instance: `127.0.0.1:${(exporter.address() as AddressInfo).port}` };
-const [nodeAddress, ...ports] = [await freeAddress(), await freePort(), await freePort()];
-const [timbala, firstServer] = [
-  new PrometheusApi(`http://${nodeAddress}`),
-  new PrometheusApi(`http://127.0.0.1:${ports[0]}`),
-];
+const nodeAddress = await freeAddress();
+const ports = [await freePort(), await freePort()];
+const timbala = new PrometheusApi(`http://${nodeAddress}`);
+const firstServer = new PrometheusApi(`http://127.0.0.1:${ports[0]}`);
 const replicas = ['a', 'b'];
 const directoryOf = (replica: string): string => join(scratch.directory, replica, 'data');
 

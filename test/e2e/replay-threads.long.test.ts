@@ -11,7 +11,8 @@ import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/p
 import { timbalaLaunch } from '../support/servers.ts';
 import { threadsOf, type ThreadUsage, usageDuring } from '../support/usage.ts';
 
-const [targetsCount, scrapesCount] = [150, 10];
+const targetsCount = 150;
+const scrapesCount = 10;
 const lanesOf = (threads: Map<string, ThreadUsage>): ThreadUsage[] =>
   [...threads.values()].filter(({ name }) => name === 'lane');
 
@@ -43,7 +44,9 @@ test('a member that is stopped during its replay has not failed, and replays all
     extraArguments: ['--memory=4GiB', '--lanes=2'],
   });
   context.after(() => cluster.kill().then(() => removeDirectory(directory)));
-  const [member, timeMs, wideCount] = [present(cluster.nodes[0], 'member'), Date.now(), 4 * targetsCount];
+  const member = present(cluster.nodes[0], 'member');
+  const timeMs = Date.now();
+  const wideCount = 4 * targetsCount;
   await sendScrape(member.url, { targetsCount: wideCount, scrape: 0, timeMs, connections: 2 });
   await member.kill();
 

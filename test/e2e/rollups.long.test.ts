@@ -18,7 +18,8 @@ interface Explained {
 
 /** Demands the recorded answers, and returns the fraction of their samples that came from rollups. */
 async function sparedFraction({ url }: ServerProcess, recorded: object): Promise<number> {
-  let [read, spared] = [0, 0];
+  let read = 0;
+  let spared = 0;
   for (const [question, result] of Object.entries(recorded)) {
     const response = await fetch(`${url}/api/v1/${question}&explain=true`);
     const { data, warnings = [] } = (await response.json()) as { data: Explained; warnings?: string[] };

@@ -33,7 +33,8 @@ function next(text: string): string {
 }
 
 async function newMachine(index: number) {
-  const [home, address] = [join(directory, `home-${index}`), await freeAddress()];
+  const home = join(directory, `home-${index}`);
+  const address = await freeAddress();
   mkdirSync(home);
   const addresses = {
     'localhost:9080': address,

@@ -160,7 +160,8 @@ async function drawAll(world: World, scan: AsyncIterator<SamplesPayload>): Promi
 
 /** Appends payloads as the connection of another node would. */
 async function deliver(from: World, to: World, payloads: readonly SamplesPayload[]): Promise<void> {
-  const [source, target] = [from.storage.ingester.replication, to.storage.ingester.replication];
+  const source = from.storage.ingester.replication;
+  const target = to.storage.ingester.replication;
   for (const { dictionary, seriesRefs, samplesCount, fingerprintSum, bytes } of payloads) {
     const registered = target.register(source.definitionsOf(dictionary, seriesRefs));
     const ownRefs = new Uint32Array(Math.max(...seriesRefs) + 1).fill(0xffffffff);
@@ -196,7 +197,8 @@ suite('cells', () => {
 
   test('a node that appends the samples of another becomes equal to it', async () => {
     const random = testRandom(7);
-    const [full, empty] = [await openWorld(new SimDisk()), await openWorld(new SimDisk(), { seed: 2 })];
+    const full = await openWorld(new SimDisk());
+    const empty = await openWorld(new SimDisk(), { seed: 2 });
     const model = new Model();
     for (let step = 0; step < 20; step++) {
       const samples = randomSamples(random);

@@ -138,7 +138,9 @@ suite('histograms in the storage', () => {
 
   test('reach another node with their samples, both as a write of a client and as a repair', async () => {
     const [coordinator, peer, third] = [1, 2, 3].map((seed) => openWorld(new SimDisk(), { seed }));
-    const [from, to, repaired] = [await coordinator, await peer, await third] as [World, World, World];
+    const from = (await coordinator) as World;
+    const to = (await peer) as World;
+    const repaired = (await third) as World;
     const replicationOf = ({ storage }: World) => storage.ingester.replication;
     const retried = async <Result>(world: World, work: () => Promise<Result> | Result): Promise<Result> => {
       try {

@@ -47,7 +47,8 @@ class ReaderEnd implements Channel {
 async function storeWithReader() {
   const store = await AgedStore.empty({});
   const { storage, disk, clock } = store.world;
-  const [ingester, compactor] = [new ReaderEnd(), new ReaderEnd()];
+  const ingester = new ReaderEnd();
+  const compactor = new ReaderEnd();
   storage.ingester.serve(ingester.other);
   storage.compactor.serve(compactor.other);
   const ports = { disk, clock, random: new SimRandom(1), log: quietLog, modules };

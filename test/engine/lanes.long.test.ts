@@ -73,7 +73,8 @@ async function answersWith(lanes: readonly number[], seed: number): Promise<unkn
   const histograms = countingHistograms(random, 3, 5);
   const answers: unknown[] = [];
   const sample = (): Sample => {
-    const [series, timestampMs] = [random.below(40), startMs - random.below(30) * 10 * minuteMs];
+    const series = random.below(40);
+    const timestampMs = startMs - random.below(30) * 10 * minuteMs;
     return random.below(4) === 0
       ? histogramSample(series, timestampMs, present(histograms[random.below(3)], 'histogram'))
       : { series, timestampMs, bits: BigInt(random.below(3)) << 60n };

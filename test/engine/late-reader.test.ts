@@ -21,7 +21,8 @@ test('a reader that was connected before a flush opens and reads without an answ
   const { storage, disk, clock } = world;
   await store.write([{ series: 1, timestampMs: startMs, bits: 1n }]);
   await store.flush();
-  const [[ingester, ofIngester], [compactor, ofCompactor]] = [createInlineChannel(), createInlineChannel()];
+  const [ingester, ofIngester] = createInlineChannel();
+  const [compactor, ofCompactor] = createInlineChannel();
   storage.ingester.serve(ofIngester);
   storage.compactor.serve(deaf(ofCompactor));
   await store.write([{ series: 2, timestampMs: startMs, bits: 2n }]);

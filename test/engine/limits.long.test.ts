@@ -59,7 +59,8 @@ test('a series is active for 20 minutes after its last sample and new for an hou
   for (let minute = 0; minute <= 70; minute += 2) {
     await write(world, many('steady', 10));
     if (minute === 10) await world.clock.runUntil(world.storage.ingester.flushNow());
-    const [steady, ended] = [useOf(world, 'steady'), useOf(world, 'ended')];
+    const steady = useOf(world, 'steady');
+    const ended = useOf(world, 'ended');
     const now = `${steady?.activeCount} ${steady?.gainedCount} ${ended?.activeCount} ${ended?.gainedCount}`;
     if (!seen.at(-1)?.endsWith(now)) seen.push(`${minute}: ${now}`);
     await pass(world, 2 * minuteMs + secondMs);
@@ -149,7 +150,8 @@ test('histograms are limited like floats; their exemplars and their ends are no 
 
 test('a dropped series counts as written, with all that belongs to it, and is not stored', async () => {
   const world = await openLimited('');
-  const [floats, histograms] = [many('debug_a', 3), many('debug_b', 2)];
+  const floats = many('debug_a', 3);
+  const histograms = many('debug_b', 2);
   const request = (): SymbolizedSeries[] => [
     ...floatsOf(world, [...floats, ...many('kept', 6)]),
     ...histogramsOf(world, histograms),

@@ -28,7 +28,8 @@ const partitionsOf = ({ storage }: Member, series: readonly number[]): Uint32Arr
   Uint32Array.from(series, (each) => storage.reader.partitionOf(labelsOf(each))).sort();
 
 test('a part goes as it is if the receiver wants all of it, and neither node writes it or a WAL record', async () => {
-  const [sender, receiver] = [await holding(samplesOf([1, 2, 3])), await holding()];
+  const sender = await holding(samplesOf([1, 2, 3]));
+  const receiver = await holding();
   const { operationsCount } = sender.disk;
   const files = await sender.make();
   assert.equal(sender.disk.operationsCount, operationsCount);
@@ -39,7 +40,8 @@ test('a part goes as it is if the receiver wants all of it, and neither node wri
 });
 
 test('a piece has only its partitions and its time, once, from all parts', async () => {
-  const [sender, receiver] = [await holding(samplesOf([1, 2, 3]), samplesOf([2, 3, 4])), await holding()];
+  const sender = await holding(samplesOf([1, 2, 3]), samplesOf([2, 3, 4]));
+  const receiver = await holding();
   const extent = { ...wholeWindow, fromMs: timeOf(10), partitions: partitionsOf(sender, [1, 2, 4]) };
   const files = await sender.make(extent);
   assert.equal(files.length, 3);
@@ -51,7 +53,8 @@ test('a piece has only its partitions and its time, once, from all parts', async
 });
 
 test('a piece whose index exceeds its memory has several parts', async () => {
-  const [sender, receiver] = [await Member.start(new SimDisk(), { partIndexBytesMax: 1 }), await holding()];
+  const sender = await Member.start(new SimDisk(), { partIndexBytesMax: 1 });
+  const receiver = await holding();
   await sender.take(await (await holding(samplesOf(numbers(9)))).make());
   const files = await sender.make({ ...wholeWindow, partitions: partitionsOf(sender, numbers(8)) });
   assert.ok(files.length > 3);
@@ -60,7 +63,8 @@ test('a piece whose index exceeds its memory has several parts', async () => {
 });
 
 test('the parts of a piece stay on the disk of the sender while it merges them', async () => {
-  const [sender, receiver] = [await holding(samplesOf([1]), samplesOf([2])), await holding()];
+  const sender = await holding(samplesOf([1]), samplesOf([2]));
+  const receiver = await holding();
   const piece = await sender.store.pieces.open(wholeWindow);
   const sizes = await sender.run(piece.fileSizes);
   await sender.run(sender.storage.compactor.compactNow());
@@ -72,7 +76,8 @@ test('the parts of a piece stay on the disk of the sender while it merges them',
 });
 
 test('what deletes and drops hide at the sender is not sent, and corrected values survive the same delete at the receiver', async () => {
-  const [sender, receiver] = [await holding(samplesOf(numbers(40))), await holding()];
+  const sender = await holding(samplesOf(numbers(40)));
+  const receiver = await holding();
   // The two stores give the delete different numbers.
   await receiver.delete('earlier', '99');
   await sender.run(sender.store.dropPartition(partitionsOf(sender, [0])[0] ?? 0));
@@ -92,7 +97,8 @@ test('what deletes and drops hide at the sender is not sent, and corrected value
 });
 
 test('a delete that arrives while a piece travels hides its samples, and not their corrections', async () => {
-  const [sender, receiver] = [await holding(samplesOf([1, 2, 3])), await holding()];
+  const sender = await holding(samplesOf([1, 2, 3]));
+  const receiver = await holding();
   const piece = await receiver.expect();
   const files = await sender.make();
   await receiver.delete('a', '1|2');
@@ -105,7 +111,8 @@ test('a delete that arrives while a piece travels hides its samples, and not the
 });
 
 test('a delete that the store has and the cluster state still lacks hides the samples of a piece', async () => {
-  const [sender, receiver] = [await holding(samplesOf([1, 2])), await holding()];
+  const sender = await holding(samplesOf([1, 2]));
+  const receiver = await holding();
   await receiver.apply('a', '1');
   await receiver.take(await sender.make());
   await receiver.delete('a', '1');
@@ -113,7 +120,8 @@ test('a delete that the store has and the cluster state still lacks hides the sa
 });
 
 test('a partition that was dropped here is shown again when a piece brings it back', async () => {
-  const [sender, receiver] = [await holding(samplesOf([1])), await holding(samplesOf(numbers(40)))];
+  const sender = await holding(samplesOf([1]));
+  const receiver = await holding(samplesOf(numbers(40)));
   await receiver.run(receiver.store.dropPartition(partitionsOf(sender, [1])[0] ?? 0));
   await receiver.take(await sender.make());
   assert.deepEqual(await readAll(receiver), valuesOf(samplesOf(numbers(40))));
@@ -124,13 +132,15 @@ const histograms = countingHistograms(new SeededRandom(1), 3, 9).map((each, day)
 );
 
 test('histograms come along', async () => {
-  const [sender, receiver] = [await holding([...histograms, ...samplesOf([1, 2])]), await holding()];
+  const sender = await holding([...histograms, ...samplesOf([1, 2])]);
+  const receiver = await holding();
   await receiver.take(await sender.make());
   assert.deepEqual(await readAll(receiver), await readAll(sender));
 });
 
 test('a piece with a wrong byte anywhere is refused, and leaves nothing', async () => {
-  const [sender, receiver] = [await holding([...histograms, ...samplesOf([1, 2])]), await holding()];
+  const sender = await holding([...histograms, ...samplesOf([1, 2])]);
+  const receiver = await holding();
   const files = await sender.make();
   for (const [index, file] of files.entries()) {
     for (let at = 0; at < file.length; at += 23) {
@@ -144,7 +154,8 @@ test('a piece with a wrong byte anywhere is refused, and leaves nothing', async 
 });
 
 test('a piece with other partitions or times than were asked for is refused', async () => {
-  const [sender, receiver] = [await holding(samplesOf([1, 2])), await holding()];
+  const sender = await holding(samplesOf([1, 2]));
+  const receiver = await holding();
   const files = await sender.make();
   const others = [
     { partitions: partitionsOf(sender, [1]) },
@@ -164,7 +175,8 @@ test('a piece with other partitions or times than were asked for is refused', as
 test('a piece is refused before its first byte if it would take the room of the WAL', async () => {
   const receiver = await holding();
   receiver.disk.capacityBytes = 20 * mib;
-  const [first, second] = [await receiver.expect(), await receiver.expect()];
+  const first = await receiver.expect();
+  const second = await receiver.expect();
   await first.begin([1, 1, 10 * mib]);
   await assert.rejects(second.begin([1, 1, 6 * mib]), { code: 'DISK_FULL' });
   await Promise.all([first.release(), second.release()]);
@@ -173,7 +185,8 @@ test('a piece is refused before its first byte if it would take the room of the 
 
 test('after a crash or a failure at any disk operation, each part of a piece is whole or absent, and nothing is left over', async () => {
   const sender = await holding(samplesOf([1, 2]), histograms);
-  const [files, all] = [await sender.make(), await readAll(sender)];
+  const files = await sender.make();
+  const all = await readAll(sender);
   const own = samplesOf([3]);
   for (const kind of ['crash', 'io', 'full'] as const) {
     for (let step = 1, isHit = true; isHit; step++) {
@@ -200,7 +213,8 @@ test('after a crash or a failure at any disk operation, each part of a piece is 
 });
 
 test('a piece stays if MANIFEST has lost its commit', async () => {
-  const [sender, receiver] = [await holding(samplesOf([1])), await holding()];
+  const sender = await holding(samplesOf([1]));
+  const receiver = await holding();
   const before = receiver.disk.afterCrash(undefined);
   await receiver.take(await sender.make());
   const disk = receiver.disk.afterCrash(undefined);

@@ -110,7 +110,8 @@ test('a delete rewrites only the range that it concerns, and the bounds stay', a
   const ranged = await RangedStore.open();
   const { store } = ranged;
   await ranged.scrapeUntil(startMs + windowMs);
-  const [ids, bounds] = [await store.partIds(), await ranged.boundsAt(startMs)];
+  const ids = await store.partIds();
+  const bounds = await ranged.boundsAt(startMs);
   await store.delete(0, { fromMs: startMs, toMs: startMs + windowMs - 1 });
   await store.run(store.world.storage.compactor.cleanDeleted());
   assert.equal((await store.partIds()).filter((id) => !ids.includes(id)).length, 1);

@@ -24,7 +24,8 @@ test('the same samples are stored alike from 1.0 and 2.0, on a single node and i
     timestampMs: startMs - 15_000 * i,
     bits: BigInt(random.below(1 << 30)),
   }));
-  const [first, second] = [await openWorld(new SimDisk()), await openWorld(new SimDisk())];
+  const first = await openWorld(new SimDisk());
+  const second = await openWorld(new SimDisk());
   const member = await openWorld(new SimDisk(), { replication: noOnLogCut });
   for (let from = 0; from < samples.length; from += 50) {
     const some = samples.slice(from, from + 50);

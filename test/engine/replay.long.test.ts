@@ -80,7 +80,8 @@ test('damaged frames cost only their own samples and series, not their batch', a
   for (let frame = reader.next(); frame; frame = reader.next()) frames.push(frame);
   reader.close();
   const byType = Map.groupBy(frames, ({ type }) => type);
-  const [lostRequest, lostTarget] = [7, 3];
+  const lostRequest = 7;
+  const lostTarget = 3;
   for (const frame of [byType.get(frameTypes.samples)?.[lostRequest], byType.get(frameTypes.series)?.[lostTarget]]) {
     const { path, offset } = present(frame, 'frame').place;
     const file = disk.open(path, 'write');

@@ -136,7 +136,8 @@ test('writes on their way to disk are older than a delete, and writes that wait 
     const decoded = await within(member, store.decode(body(samples)));
     return () => decoded.append(new Set(decoded.partitions));
   };
-  const [older, newer] = [await append(wrong), await append(right)];
+  const older = await append(wrong);
+  const newer = await append(right);
   await within(member, store.applyDeletes([first]));
   const appended = older();
   store.settleDeletes();

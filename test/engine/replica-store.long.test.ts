@@ -73,11 +73,9 @@ async function openNode(disk: SimDisk, seed = 1): Promise<Node> {
 async function openAcross(disk: SimDisk, seed = 1): Promise<Node> {
   const clock = new SimClock(startMs);
   const fatal: unknown[] = [];
-  const [[ingesterHere, ingesterThere], [compactorHere, compactorThere], [readerHere, readerThere]] = [
-    createInlineChannel(),
-    createInlineChannel(),
-    createInlineChannel(),
-  ];
+  const [ingesterHere, ingesterThere] = createInlineChannel();
+  const [compactorHere, compactorThere] = createInlineChannel();
+  const [readerHere, readerThere] = createInlineChannel();
   const served = Promise.withResolvers<() => Promise<Uint8Array>>();
   const replication = { onLogCut: async () => (await served.promise)() };
   const storage = await clock.runUntil(openStorage({ ...optionsOf(disk, clock, seed, fatal), replication }));
@@ -171,7 +169,8 @@ function contents(answers: readonly (readonly Uint8Array[])[]): Map<string, bigi
 suite('replica store', () => {
   for (const [name, open] of Object.entries({ 'in one thread': openNode, 'across channels': openAcross })) {
     test(`a write on two stores gives equal digests, also after one has flushed (${name})`, async () => {
-      const [a, b] = [await open(new SimDisk()), await open(new SimDisk(), 2)];
+      const a = await open(new SimDisk());
+      const b = await open(new SimDisk(), 2);
       a.store.onLogCut = () => new Uint8Array();
       const samples = Array.from({ length: 50 }, (_, i) => sample(i % 20, startMs - (i % 9) * hourMs, i));
       const cells = await writeTo([a, b], samples);
@@ -233,7 +232,8 @@ suite('replica store', () => {
     });
 
     test(`a scan copies a partition, a drop removes it, and deletes apply to samples that are copied later (${name})`, async () => {
-      const [a, b] = [await open(new SimDisk()), await open(new SimDisk(), 2)];
+      const a = await open(new SimDisk());
+      const b = await open(new SimDisk(), 2);
       for (const { store } of [a, b]) store.onLogCut = () => new Uint8Array();
       await writeTo([a], [sample(1, startMs - 3000), sample(1, startMs - 1000), sample(2, startMs)]);
       const matchers = encodeSelectors([[new Matcher('series', '=', '1')]]);
@@ -256,7 +256,8 @@ suite('replica store', () => {
   }
 
   test('answers are merged sample by sample, within partitions and ranges', async () => {
-    const [a, b] = [await openNode(new SimDisk()), await openNode(new SimDisk(), 2)];
+    const a = await openNode(new SimDisk());
+    const b = await openNode(new SimDisk(), 2);
     await writeTo([a], [sample(1, startMs - 3000, 4), sample(1, startMs - 2000, 9), sample(2, startMs, 1)]);
     await writeTo([b], [sample(1, startMs - 3000, 6), sample(1, startMs - 1000, 2)]);
     const expected = new Map([
@@ -274,7 +275,8 @@ suite('replica store', () => {
   });
 
   test('a node that says what it has gets only what differs, within the segments that it asked for', async () => {
-    const [a, b] = [await openNode(new SimDisk()), await openNode(new SimDisk(), 2)];
+    const a = await openNode(new SimDisk());
+    const b = await openNode(new SimDisk(), 2);
     a.store.onLogCut = () => new Uint8Array();
     const both = [sample(1, startMs - 3000), sample(2, startMs - 3000), sample(2, startMs - 2000), sample(3, startMs)];
     await writeTo([a, b], both);

@@ -41,7 +41,8 @@ function deliver(from: World, to: World, payload: SamplesPayload, dictionary = n
 
 suite('replication', () => {
   test('a request is cut by partition, and every sample goes exactly where its partition goes', async () => {
-    const [coordinator, peer] = [await openWorld(new SimDisk()), await openWorld(new SimDisk(), { seed: 2 })];
+    const coordinator = await openWorld(new SimDisk());
+    const peer = await openWorld(new SimDisk(), { seed: 2 });
     const samples = Array.from({ length: 60 }, (_, i) => sample(i % 25, startMs - (i % 7) * hourMs, i));
     const decoded = replicationOf(coordinator).decode(body(samples));
     assert.equal(decoded.samplesCount, 60);
@@ -57,7 +58,8 @@ suite('replication', () => {
     replicationOf(coordinator).release(decoded.writeId);
     assert.equal(replicationOf(coordinator).keptCount, 0);
 
-    const [own, theirs] = [await readAll(coordinator), await readAll(peer)];
+    const own = await readAll(coordinator);
+    const theirs = await readAll(peer);
     assert.equal(own.size + theirs.size, 60);
     for (const { series, timestampMs, bits } of samples) {
       assert.equal(own.get(`${series} ${timestampMs}`) ?? theirs.get(`${series} ${timestampMs}`), bits);
@@ -87,7 +89,8 @@ suite('replication', () => {
   });
 
   test('a request is cut by groups of partitions, and destinations that get the same samples share a payload', async () => {
-    const [world, peer] = [await openWorld(new SimDisk()), await openWorld(new SimDisk(), { seed: 2 })];
+    const world = await openWorld(new SimDisk());
+    const peer = await openWorld(new SimDisk(), { seed: 2 });
     const groupOf = Uint16Array.from({ length: 65_536 }, (_, partition) => partition % 3);
     const groups = (...some: number[]): Uint8Array => {
       const bitmap = new Uint8Array(8192);
@@ -132,7 +135,8 @@ suite('replication', () => {
   });
 
   test('undefined or mixed-up references give PEER_DICTIONARY, and damage gives PEER_PAYLOAD', async () => {
-    const [from, to] = [await openWorld(new SimDisk()), await openWorld(new SimDisk(), { seed: 2 })];
+    const from = await openWorld(new SimDisk());
+    const to = await openWorld(new SimDisk(), { seed: 2 });
     const decoded = replicationOf(from).decode(body(Array.from({ length: 10 }, (_, i) => sample(i, startMs, i))));
     const payload = replicationOf(from).payloadOf(decoded.writeId, decoded.groups);
     const arrived = deliver(from, to, payload);
@@ -155,7 +159,8 @@ suite('replication', () => {
   });
 
   test('any flipped bit of a payload gives an error or other samples, never a crash', async () => {
-    const [from, to] = [await openWorld(new SimDisk()), await openWorld(new SimDisk(), { seed: 2 })];
+    const from = await openWorld(new SimDisk());
+    const to = await openWorld(new SimDisk(), { seed: 2 });
     const decoded = replicationOf(from).decode(body(Array.from({ length: 6 }, (_, i) => sample(i, startMs + i, i))));
     const payload = replicationOf(from).payloadOf(decoded.writeId, decoded.groups);
     const arrived = deliver(from, to, payload);
@@ -171,7 +176,8 @@ suite('replication', () => {
   });
 
   test('a duplicate waits for its sync, and its cells are returned again', async () => {
-    const [from, to] = [await openWorld(new SimDisk()), await openWorld(new SimDisk(), { seed: 2 })];
+    const from = await openWorld(new SimDisk());
+    const to = await openWorld(new SimDisk(), { seed: 2 });
     const decoded = replicationOf(from).decode(body([sample(1, startMs)]));
     const payload = replicationOf(from).payloadOf(decoded.writeId, decoded.groups);
     const arrived = deliver(from, to, payload);
@@ -189,7 +195,8 @@ suite('replication', () => {
 
   test('after a crash, the WAL names the cells that clients wrote, but not copied ones', async () => {
     const replication = { onLogCut: async (): Promise<Uint8Array> => new Uint8Array() };
-    const [from, to] = [await openWorld(new SimDisk()), await openWorld(new SimDisk(), { seed: 2 })];
+    const from = await openWorld(new SimDisk());
+    const to = await openWorld(new SimDisk(), { seed: 2 });
     const [written, copied] = [sample(1, startMs), sample(2, startMs - windowMs)].map((one) => {
       const decoded = replicationOf(from).decode(body([one]));
       return deliver(from, to, replicationOf(from).payloadOf(decoded.writeId, decoded.groups));

@@ -21,7 +21,8 @@ test('deleting one sample rewrites no part, and only its part is rewritten on re
     }
     await store.flush();
     await store.run(store.world.storage.compactor.compactNow());
-    const [ids, expected] = [await store.partIds(), await readAll(store.world)];
+    const ids = await store.partIds();
+    const expected = await readAll(store.world);
     // Without a start and an end, the delete concerns every part.
     await store.delete(77);
     expected.delete(`77 ${thirdMs - dayMs}`);

@@ -155,7 +155,8 @@ test('a merge is not committed if its entry was taken back meanwhile', async () 
   await store.run(compactor.setHorizons(inForce('0', middleMs, middleMs)));
   let wasMerging = false;
   onSeries = () => {
-    [onSeries, wasMerging] = [undefined, compactor.report().work?.kind === 'merge'];
+    onSeries = undefined;
+    wasMerging = compactor.report().work?.kind === 'merge';
     void compactor.setHorizons(inForce('0', 0));
   };
   await store.run(compactor.compactNow());
@@ -164,7 +165,8 @@ test('a merge is not committed if its entry was taken back meanwhile', async () 
 });
 
 test('a piece has the hidden samples, and not the removed ones', async () => {
-  const [sender, receiver] = [await Member.start(), await Member.start()];
+  const sender = await Member.start();
+  const receiver = await Member.start();
   await sender.hold([-9, -5, 9].flatMap((days) => samplesAt(middleMs + days * dayMs)));
   await sender.run(sender.store.setHorizons(inForce('0|2', middleMs, middleMs - 7 * dayMs)));
   assert.deepEqual(await countsOf(sender), [1, 3, 1]);

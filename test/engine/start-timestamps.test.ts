@@ -36,7 +36,8 @@ async function readStarts(world: World, withStarts: boolean): Promise<Map<string
   const request = { matchers: [new Matcher('series', '!=', '')], startMs: 0, endMs: 4e12, withStarts };
   const [selection] = await clock.runUntil(new KindsQueryable(session).select([request], new LimitedQueryControl()));
   const found = (selection?.series ?? []).map((series): [string, [number, object | undefined]] => {
-    const [samples, known] = [new SampleBuffer(), new SampleBuffer()];
+    const samples = new SampleBuffer();
+    const known = new SampleBuffer();
     const { labels, starts } = series;
     series.read(samples);
     starts?.read(known);

@@ -128,7 +128,9 @@ for (const lanesCount of [1, 4]) {
     ];
     const decode = (timeMs: number) =>
       world.clock.runUntil(Promise.resolve(replication.decodeWhenAllowed(body(requestAt(timeMs)))));
-    const [kept, owed, renewed] = [await decode(startMs), await decode(startMs + 1), await decode(startMs + 2)];
+    const kept = await decode(startMs);
+    const owed = await decode(startMs + 1);
+    const renewed = await decode(startMs + 2);
     const payloadOf = ({ writeId, groups }: typeof kept) => replication.payloadOf(writeId, groups);
     const payload = payloadOf(owed);
 

@@ -51,7 +51,8 @@ test('threads flush and merge, and one that dies loses nothing and leaves nothin
     ...quietLog,
     error: (event: string, fields = {}) => errors.push(`${event} ${JSON.stringify(fields)}`),
   };
-  const [disk, clock] = [new NodeDisk(dataDirectory), new SimClock(startMs)];
+  const disk = new NodeDisk(dataDirectory);
+  const clock = new SimClock(startMs);
   const ports = { disk, clock, log, modules, random: new SystemRandom() };
   const storage = await openStorage({
     ...ports,

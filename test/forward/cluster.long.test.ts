@@ -58,12 +58,14 @@ async function samplesAt(url: string, untilMs: number, added = {}): Promise<Set<
 }
 
 test('through stops, crashes, double scrapes and backlogs, each missing sample lies in a gap', { skip }, async (t) => {
-  const [folder, shell] = [scratchFolder(), new Shell()];
+  const folder = scratchFolder();
+  const shell = new Shell();
   t.after(() => shell.close());
   const receivers = await startReceivers(t, folder);
   const members = await new ServerRoom(t, folder).cluster({ checkout: repositoryRoot });
   const [first, second, third] = members as [Server, Server, Server];
-  let [scrapesCount, cutOff] = [0, ''];
+  let scrapesCount = 0;
+  let cutOff = '';
   let onScrape = (_member: string): void => {};
   const address = await serve(t, async (request, response) => {
     const member = String(request.headers['x-member']);

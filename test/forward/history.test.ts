@@ -26,7 +26,8 @@ async function* stored(all: readonly Record<string, string>[], timeMs = 0): Asyn
 
 /** Sends 100 series in each step, which take 50 requests. The receiver rejects the steps before `firstAccepted`. */
 async function send(stepsCount: number, firstAccepted: number, body: string) {
-  const [clock, stepMs] = [new SimClock(startMs), 10 * minuteMs];
+  const clock = new SimClock(startMs);
+  const stepMs = 10 * minuteMs;
   let requestsCount = 0;
   const post: HttpClient['post'] = async (_url, _type, request) => {
     requestsCount++;

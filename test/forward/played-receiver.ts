@@ -120,7 +120,8 @@ export class PlayedReceiver {
   /** The most requests within any minute. */
   get busiestMinuteCount(): number {
     const timesMs = this.site.requests.map(({ atMs }) => atMs);
-    let [most, first] = [0, 0];
+    let most = 0;
+    let first = 0;
     for (const [last, timeMs] of timesMs.entries()) {
       while ((timesMs[first] ?? timeMs) <= timeMs - 60 * secondMs) first++;
       most = Math.max(most, last - first + 1);

@@ -58,16 +58,15 @@ test(
       ({ hasTimes }) => !hasTimes,
     );
     let answers = exporters.map((exporter) => exporter.next());
-    const [ours, theirs] = [
-      await startTimbala({ directory: scratchFolder() }),
-      await startTimbala({ directory: scratchFolder() }),
-    ];
+    const ours = await startTimbala({ directory: scratchFolder() });
+    const theirs = await startTimbala({ directory: scratchFolder() });
     t.after(() => Promise.all([ours.kill(), theirs.kill()]));
     const protocols = new Set<string>();
     const scrapes = new Map<string, number>();
     const address = await serve(t, async (request, response) => {
       const { url = '', method, headers } = request;
-      const [index, isOurs] = [Number(url.slice(1)), headers['user-agent']?.startsWith('Timbala')];
+      const index = Number(url.slice(1));
+      const isOurs = headers['user-agent']?.startsWith('Timbala');
       if (method === 'GET') {
         scrapes.set(`${isOurs}${url}`, 1 + (scrapes.get(`${isOurs}${url}`) ?? 0));
         return response

@@ -51,7 +51,10 @@ async function startReceiver(t: Ending) {
 const statusOf = (url: string, headers = {}) => dataAt<ProblemsPage>(url, 'status/problems', headers);
 
 test("two sites with the manual's entry store each sample once, and come to rest", async (t) => {
-  const [folder, key, shell, ports] = [scratchFolder(), newKeyFile(), new Shell(), await freePorts(2)];
+  const folder = scratchFolder();
+  const key = newKeyFile();
+  const shell = new Shell();
+  const ports = await freePorts(2);
   t.after(() => shell.close());
   const documented = pages.flatMap(({ text }) => blocksOf(text, 'yaml')).find((each) => each.includes('other-site'));
   const sites = await Promise.all(
@@ -118,7 +121,9 @@ test(
   'with the receiver down and the queue full, no write fails, and memory stays within its limit',
   { skip: withoutMounts },
   async (t) => {
-    const [directory, { file }, memoryBytes] = [scratchFolder(), await startReceiver(t), 512 * mib];
+    const directory = scratchFolder();
+    const { file } = await startReceiver(t);
+    const memoryBytes = 512 * mib;
     const config = JSON.stringify(file(true));
     const launch = await timbalaLaunch({ directory, config, extraArguments: [`--memory=${memoryBytes / mib}MiB`] });
     // The queue takes a twentieth of this disk.
@@ -131,7 +136,8 @@ test(
       const { problems } = await statusOf(node.url);
       return problems.find(({ what }) => what.includes('the queue was full')) ?? assert.fail(JSON.stringify(problems));
     });
-    const [queueBytes, { peakBytes }] = [(await metricsAt(node.url))('timbala_forward_queue_bytes'), node.memory()];
+    const queueBytes = (await metricsAt(node.url))('timbala_forward_queue_bytes');
+    const { peakBytes } = node.memory();
     t.diagnostic(
       `${samplesCount} samples, ${retriesCount} retries; queue ${queueBytes} B; peak ${peakBytes} B of ${memoryBytes}`,
     );
@@ -149,7 +155,8 @@ test('a node with a backlog goes back to the last release, and loses no sample',
     const config = JSON.stringify({ scrape_configs, ...file(true) });
     return timbalaLaunch({ directory, config, extraArguments: ['--scrape=on'] }, checkout);
   };
-  const [earlierCheckout, startMs] = [release(lastReleaseVersion), Date.now() - hourMs];
+  const earlierCheckout = release(lastReleaseVersion);
+  const startMs = Date.now() - hourMs;
   const node = await start(t, await launch());
   let pushedCount = 0;
   // The queue has scrapes before, between and after pushed requests.

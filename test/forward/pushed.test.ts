@@ -226,7 +226,8 @@ test('the queue holds about as long an outage as it says', async () => {
   };
   assert.equal(site.forwarder.report().outageMsMax, undefined);
   for (let index = 0; index < 12; index++) await pushOne();
-  const [{ outageMsMax = 0 }, beganMs] = [site.forwarder.report(), site.clock.nowMs()];
+  const { outageMsMax = 0 } = site.forwarder.report();
+  const beganMs = site.clock.nowMs();
   site.respond = () => 503;
   while (site.gapReasons.length === 0) await pushOne();
   const share = (site.clock.nowMs() - beganMs) / outageMsMax;

@@ -93,9 +93,11 @@ async function playRefusals(seed: number): Promise<void> {
 }
 
 async function playShards(seed: number): Promise<void> {
-  const [random, receiver] = [new SeededRandom(seed), new PlayedReceiver()];
+  const random = new SeededRandom(seed);
+  const receiver = new PlayedReceiver();
   const scrape = (minutes: number) => receiver.scrape(targetsCount, minutes * minuteMs, undefined, 15 * secondMs);
-  const [targetsCount, shardsCount] = [1 + random.below(8), 2 + random.below(4)];
+  const targetsCount = 1 + random.below(8);
+  const shardsCount = 2 + random.below(4);
   receiver.storesSome = true;
   receiver.site.roundTripMs = random.below(300);
   await scrape(random.below(2));
@@ -112,13 +114,12 @@ async function playShards(seed: number): Promise<void> {
 }
 
 async function playOldBacklog(seed: number): Promise<void> {
-  const [random, receiver] = [new SeededRandom(seed), new PlayedReceiver()];
+  const random = new SeededRandom(seed);
+  const receiver = new PlayedReceiver();
   const scrape = (minutes: number) => receiver.scrape(targetsCount, minutes * minuteMs, undefined, 15 * secondMs);
-  const [targetsCount, limitMinutes, outage] = [
-    1 + random.below(8),
-    6 + random.below(4),
-    outages[random.below(outages.length)],
-  ];
+  const targetsCount = 1 + random.below(8);
+  const limitMinutes = 6 + random.below(4);
+  const outage = outages[random.below(outages.length)];
   const response = unknownWordsForAge[seed % unknownWordsForAge.length] ?? 400;
   Object.assign(receiver, { storesSome: random.below(2) === 0, overtakenMax: 1 });
   receiver.ageLimit = { ageMsMax: limitMinutes * minuteMs, response };

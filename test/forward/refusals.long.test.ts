@@ -34,7 +34,8 @@ test('ten refused targets among a hundred cost the others nothing, and one that 
 
 test('refusals that hit other targets each time stay within the budget, and the rest becomes a gap', async () => {
   for (const refusal of [{ status: 400, body: 'out of bounds' }, 400]) {
-    const [receiver, random] = [new PlayedReceiver(), testRandom()];
+    const receiver = new PlayedReceiver();
+    const random = testRandom();
     receiver.refusal = refusal;
     await receiver.scrape(40, 3 * minuteMs, () => random.float() < 0.2, 2 * secondMs);
     assert.ok(receiver.site.entry.delayMs < minuteMs, `${receiver.site.entry.delayMs} ms`);

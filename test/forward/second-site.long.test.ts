@@ -59,12 +59,14 @@ async function samplesAt(url: string): Promise<Set<string>> {
 }
 
 test('after a failed link and a killed member, the second site lacks only what Status names', { skip }, async (t) => {
-  const [folder, shell] = [scratchFolder(), new Shell()];
+  const folder = scratchFolder();
+  const shell = new Shell();
   t.after(() => shell.close());
   chmodSync(folder, 0o755);
   const second = await startTimbala({ directory: join(folder, 'second') });
   t.after(() => second.kill());
-  let [isLinkUp, scrapesCount] = [true, 0];
+  let isLinkUp = true;
+  let scrapesCount = 0;
   const address = await serve(t, (request, response) => {
     const { method, headers, url } = request;
     if (method === 'GET') return void response.writeHead(200, textType).end(`m ${++scrapesCount}\n`);
@@ -127,7 +129,8 @@ test('after a failed link and a killed member, the second site lacks only what S
 
   const gapCommands = async (): Promise<string[]> =>
     (await status()).problems.flatMap(({ line = '' }) => (line.startsWith('timbala forward ') ? line : []));
-  const [stored, commands] = [await samplesAt(first.url), await gapCommands()];
+  const stored = await samplesAt(first.url);
+  const commands = await gapCommands();
   await eventually(async () =>
     assert.deepEqual(
       (await status()).forwarding?.map(({ delayMs }) => delayMs),
@@ -169,7 +172,8 @@ test('after a failed link and a killed member, the second site lacks only what S
 });
 
 test('other receivers accept samples with start timestamps', { skip }, async (t) => {
-  const [folder, victoria] = [scratchFolder(), findProgram('victoria-metrics')];
+  const folder = scratchFolder();
+  const victoria = findProgram('victoria-metrics');
   const receivers = [await startPrometheus({ directory: join(folder, 'prometheus'), binary: prometheus?.path ?? '' })];
   t.after(() => Promise.all(receivers.map((each) => each.kill())));
   if (victoria)

@@ -90,7 +90,9 @@ test('the advice for a delay names what limits a round, and following it makes r
     await site.advance(minuteMs + secondMs);
     return { sentCount: site.entry.counts.sent, remedy: site.problems[0]?.remedy ?? '' };
   };
-  const [small, usual, raised] = [await behind(2000, 16 * mib), await behind(2000, gib), await behind(4000, gib)];
+  const small = await behind(2000, 16 * mib);
+  const usual = await behind(2000, gib);
+  const raised = await behind(4000, gib);
   assert.match(small.remedy, /Raise --memory/);
   assert.match(usual.remedy, /Raise queue_config.max_samples_per_send/);
   assert.deepEqual([small.sentCount, usual.sentCount, raised.sentCount], [80, 200, 320]);

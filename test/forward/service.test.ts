@@ -23,7 +23,8 @@ const withPushed = parsedFile(JSON.stringify(forwarding({ central: { pushed: tru
 
 /** With `isStarting`, it returns before the worker has opened the queue, and the node never learns its external labels. */
 async function start(aheadMs = 0, given = settings, { disk = new SimDisk(), isStarting = false } = {}) {
-  const [clock, log] = [new SimClock(startMs + aheadMs), new TestLog()];
+  const clock = new SimClock(startMs + aheadMs);
+  const log = new TestLog();
   const site = { status: 204, received: [] as string[], running: new Set<WorkerHandle>() };
   const post = async (_url: string, _type: string, body: Uint8Array) => {
     if (site.status === 204)

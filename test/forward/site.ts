@@ -82,7 +82,8 @@ export class ForwardSite {
     const { clock, disk, log } = this;
     const post: HttpClient['post'] = async (url, _type, body, timeoutMs) => {
       const request = Buffer.from(unwrapSnappy(body as Uint8Array, 32 * mib));
-      const [{ host }, samples] = [new URL(url), writtenSamples(request)];
+      const { host } = new URL(url);
+      const samples = writtenSamples(request);
       const given = this.respond(samples, host);
       this.requests.push({ atMs: clock.nowMs(), samples, text: samples.length === 0 ? String(request) : '' });
       if (given === 'hang') return sleep(clock, timeoutMs).then(() => Promise.reject(new Error('no response')));

@@ -13,7 +13,8 @@ function limitRate(
   refusal: SiteResponse,
   costOf = (samplesCount: number) => samplesCount,
 ): void {
-  let [tokens, countedMs] = [burstCount, site.clock.nowMs()];
+  let tokens = burstCount;
+  let countedMs = site.clock.nowMs();
   site.respond = ({ length }) => {
     tokens = Math.min(burstCount, tokens + (perSecond * (site.clock.nowMs() - countedMs)) / secondMs);
     countedMs = site.clock.nowMs();

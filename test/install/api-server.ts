@@ -90,7 +90,8 @@ export class ApiServer {
 
   async #startEtcd(): Promise<string> {
     const port = await freePort();
-    const [url, peerUrl] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${port + 1}`];
+    const url = `http://127.0.0.1:${port}`;
+    const peerUrl = `http://127.0.0.1:${port + 1}`;
     const etcd = await this.#spawn('etcd', url, [
       `--data-dir=${join(this.#folder, 'etcd')}`,
       `--listen-client-urls=${url}`,
@@ -132,7 +133,9 @@ export class ApiServer {
     containers: readonly object[],
     ip: string,
   ) {
-    const [path, { name }, nodeName] = [`/api/v1/namespaces/${namespace}/pods`, metadata, 'machine'];
+    const path = `/api/v1/namespaces/${namespace}/pods`;
+    const { name } = metadata;
+    const nodeName = 'machine';
     await this.ask(path, { metadata, spec: { nodeName, containers } });
     const status = { podIP: ip, phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] };
     await this.ask(`${path}/${name}/status`, { status }, 'PATCH');

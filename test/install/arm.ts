@@ -26,7 +26,8 @@ async function post({ url }: InstalledNode, path: string, body = ''): Promise<vo
 
 function writeHour(node: InstalledNode, hour: number): Promise<void> {
   const lines = Array.from({ length: 50 * 60 }, (_, index) => {
-    const [host, minute] = [index % 50, 60 * hour + Math.floor(index / 50)];
+    const host = index % 50;
+    const minute = 60 * hour + Math.floor(index / 50);
     const value = host % 2 ? 1 + minute * host : Math.sqrt(2 + minute * host);
     return `reading{host="h${host}",rack="${host % 4}"} ${value} ${firstMs + minute * minuteMs}\n`;
   });
@@ -34,7 +35,8 @@ function writeHour(node: InstalledNode, hour: number): Promise<void> {
 }
 
 async function answersOf({ url }: InstalledNode, hoursCount: number): Promise<unknown[]> {
-  const [first, last] = [firstMs / 1000, (firstMs + 4 * hourMs) / 1000];
+  const first = firstMs / 1000;
+  const last = (firstMs + 4 * hourMs) / 1000;
   const total = await dataAt(url, `query?query=sum(count_over_time(reading[1d]))&time=${last}`);
   assert.partialDeepStrictEqual(total, { result: [{ value: [last, `${3000 * hoursCount}`] }] });
   const range = `start=${first}&end=${last}&step=60`;

@@ -226,7 +226,8 @@ suite('releases in an API server', { skip: withoutHelm || withoutApiServer }, ()
 
   // Last, because it changes the server.
   test('OpenShift chooses the user, unless the files are already those of ours', async () => {
-    const [running, fresh] = [await Release.prepare(server), await Release.prepare(server)];
+    const running = await Release.prepare(server);
+    const fresh = await Release.prepare(server);
     await server.addKind('security.openshift.io', 'SecurityContextConstraint');
     running.apply({}, { chart: earlierChart() });
     running.apply({});

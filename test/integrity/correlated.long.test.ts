@@ -27,7 +27,8 @@ async function assertHolds({ storage, clock, fatal }: World, data: CorrelatedDat
     const samples = new SampleBuffer();
     series.read(samples);
     for (const [index, bits] of new BigUint64Array(samples.values.buffer, 0, samples.count).entries()) {
-      const [timeMs, body] = [samples.timestampsMs[index] as number, samples.bodies?.of(samples, index)];
+      const timeMs = samples.timestampsMs[index] as number;
+      const body = samples.bodies?.of(samples, index);
       found.add(lineOf({ labels: series.labels, timeMs, bits, body }));
     }
   }

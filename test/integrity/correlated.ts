@@ -86,7 +86,8 @@ export class CorrelatedData {
   /** From one stored sample to another, or beside them. The model lacks its samples from now on. */
   deletion(): Deletion {
     const all = [...this.#model.values()];
-    const [first, second] = [this.#pick(all), this.#pick(all)];
+    const first = this.#pick(all);
+    const second = this.#pick(all);
     const fromMs = Math.min(first.timeMs, second.timeMs) + this.#random.below(2);
     const toMs = Math.max(fromMs, Math.max(first.timeMs, second.timeMs) - this.#random.below(2));
     const deletion = { series: Number(first.labels.get('series')), fromMs, toMs };
@@ -129,7 +130,9 @@ export class CorrelatedData {
   #times(fromMs: number, toMs: number): number[] {
     const random = this.#random;
     const fresh = (): number[] => {
-      const [widthMs, stepMs, count] = [this.#pick(boundsMs), this.#pick(stepsMs), this.#pick(counts)];
+      const widthMs = this.#pick(boundsMs);
+      const stepMs = this.#pick(stepsMs);
+      const count = this.#pick(counts);
       const boundMs = Math.max(fromMs, Math.floor((fromMs + random.float() * (toMs - fromMs)) / widthMs) * widthMs);
       const firstMs = boundMs - stepMs * this.#pick([0, count >> 1, count - 1]) + this.#pick([-1, 0, 0, 1]);
       return Array.from({ length: count }, (_, index) => firstMs + index * stepMs);
@@ -177,7 +180,8 @@ export class CorrelatedData {
       if (random.below(lasting) === 0) layout = { ...layout, ...this.#change(layout) };
       const { customBounds, hasFloatCounts, schema } = layout;
       const first = schema === customBoundsSchema ? random.below(customBounds.length) : random.below(lasting) - 2;
-      const [unit, indexes] = [hasFloatCounts ? 0.1 : this.#pick([1, 1, 2 ** 40]), [first, first + 1]];
+      const unit = hasFloatCounts ? 0.1 : this.#pick([1, 1, 2 ** 40]);
+      const indexes = [first, first + 1];
       const buckets = { indexes, counts: indexes.map(() => unit * (1 + random.below(9))) };
       const isNegative = schema !== customBoundsSchema && random.below(4) === 0;
       const histogram: NativeHistogram = {

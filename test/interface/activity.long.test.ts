@@ -73,7 +73,8 @@ test('Activity has the queries of all members, cancels any of them, and names a 
   await site.page.keyboard.press('Escape');
 
   // Nobody cancels this one, and a reader can't.
-  const [reader, leaving] = [await open('unbound'), new AbortController()];
+  const reader = await open('unbound');
+  const leaving = new AbortController();
   const left = assert.rejects(run('unbound', leaving.signal));
   await rowOf(site).getByRole('button', { name: 'Cancel' }).focus();
   await rowOf(reader).getByRole('link').focus();

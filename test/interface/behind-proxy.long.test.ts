@@ -42,7 +42,9 @@ test(
     const browser = await openBrowser();
     if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
     t.after(() => browser.close());
-    const [directory, port, tlsPort] = [scratchFolder(), await freePort(), await freePort()];
+    const directory = scratchFolder();
+    const port = await freePort();
+    const tlsPort = await freePort();
     const setRule = (expr: string): void =>
       writeFileSync(
         join(directory, 'rules.yml'),

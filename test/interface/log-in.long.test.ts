@@ -100,7 +100,8 @@ test('the login page says why a login has ended, and is not added to the history
   const node = await startTimbala({ directory: join(directory, 'node'), extraArguments: ['--web-config-file', file] });
   t.after(() => node.stop().then(() => removeDirectory(directory)));
   const tokens = async (action: string, form: Record<string, string>): Promise<void> => {
-    const [headers, body] = [{ authorization: `Basic ${btoa('alice:horse')}` }, new URLSearchParams(form)];
+    const headers = { authorization: `Basic ${btoa('alice:horse')}` };
+    const body = new URLSearchParams(form);
     assert.ok((await fetch(`${node.url}/api/v1/admin/tokens/${action}`, { method: 'POST', headers, body })).ok);
   };
   await tokens('create', { name: 'rita', role: 'read', sha256: hash('sha256', 'secret-of-rita') });

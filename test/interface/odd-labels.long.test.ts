@@ -56,8 +56,10 @@ test('an odd label value stays the same through every link, filter, download and
 
   for (const [index, url] of ['/a%20b', ...Array.from({ length: casesCount(2, 20) }, oddValue)].entries()) {
     t.diagnostic(JSON.stringify(url));
-    const [name, twin] = [`odd.${index}%41`, decodeURIComponent(url)];
-    const [labels, timeMs] = [{ __name__: name, url }, Date.now() - 60_000];
+    const name = `odd.${index}%41`;
+    const twin = decodeURIComponent(url);
+    const labels = { __name__: name, url };
+    const timeMs = Date.now() - 60_000;
     await postWrite(
       node.url,
       writeBody([oneSample(labels, timeMs, 1), oneSample({ ...labels, url: twin }, timeMs, 2)]),

@@ -54,7 +54,8 @@ async function startBusyNode(t: TestContext): Promise<string> {
   const extraArguments = ['--scrape=on', '--web-config-file', scratch.write('web.yml', webConfig)];
   const node = await startTimbala({ directory: scratch.directory, config: configOf(address), extraArguments });
   t.after(() => node.kill());
-  const [operator, shop] = [new Client(node.url, 'operator'), new Client(node.url, 'shop')];
+  const operator = new Client(node.url, 'operator');
+  const shop = new Client(node.url, 'shop');
   const timeMs = Date.now() - 20_000;
   const disks = times(2000, (index) =>
     oneSample(
@@ -109,7 +110,8 @@ async function findTargets(site: WatchedPage): Promise<void> {
   await page.getByText('service-0', { exact: true }).click();
   await page.getByText('Showing 20 of 2,017.').waitFor();
 
-  const [search, rows] = [page.getByLabel('Search targets'), page.locator('tbody tr')];
+  const search = page.getByLabel('Search targets');
+  const rows = page.locator('tbody tr');
   const showsOnly = (text: RegExp) =>
     eventually(async () => {
       assert.equal(await rows.count(), 1);

@@ -170,7 +170,8 @@ test('a user of a tenant gets the mark for its own problems only, and learns not
     extraArguments: ['--web-config-file', scratch.write('web.yml', webConfig)],
   });
   t.after(() => node.kill());
-  const [shop, search] = [new Client(node.url, 'shop'), new Client(node.url, 'search')];
+  const shop = new Client(node.url, 'shop');
+  const search = new Client(node.url, 'search');
   for (const id of ['1', '2']) await shop.write({ __name__: 'orders', id }, 1);
   for (const id of ['1', '2']) await search.write({ __name__: 'clicks', id }, 1);
   const path = '/shop/'.repeat(30);

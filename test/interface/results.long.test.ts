@@ -161,7 +161,8 @@ test('on a phone, the navigation shows on which side more pages are', async (t) 
   const site = await open(t, 'vector(1)', 'graph');
   if (!site) return;
   const { page } = site;
-  const [left, right] = [page.locator('.frame-more-before'), page.locator('.frame-more-after')];
+  const left = page.locator('.frame-more-before');
+  const right = page.locator('.frame-more-after');
   await page.locator('.legend li').waitFor();
   assert.equal(await page.locator('.frame-more').count(), 0);
   await page.setViewportSize({ width: 360, height: 800 });

@@ -59,7 +59,8 @@ test('two tabs log in at once, and a restricted user sees only their series and 
   );
 
   const watched = await WatchedPage.open(browser, `${site}graph?g0.expr=sum(orders)%2B1&g0.tab=1`);
-  const [first, second] = [watched.page, await watched.page.context().newPage()];
+  const first = watched.page;
+  const second = await watched.page.context().newPage();
   await second.goto(`${site}cardinality#somewhere`);
   await watched.takeScreenshots('sign-on-log-in');
   const begin = (page: Page): Promise<void> => page.getByRole('link', { name: 'Log in with 127.0.0.1' }).click();

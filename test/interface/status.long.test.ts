@@ -12,7 +12,8 @@ test('a node tells what is wrong and how to mend it, and its options, those that
   const browser = await openBrowser();
   if (!browser) return t.skip('SKIPPED, NOT PROVED: no Chromium on PATH or in TIMBALA_TEST_CHROMIUM');
   const directory = temporaryDirectory('status');
-  const [ownPort, absentPort] = [await freePort(), await freePort()];
+  const ownPort = await freePort();
+  const absentPort = await freePort();
   const waiting = await LocalNode.prepare({
     label: 'waiting',
     directory: join(directory, 'waiting'),

@@ -29,7 +29,8 @@ test('the costliest metric comes first, and ticked rows give a rule', async (t) 
     environment: calendar.environmentOf('node'),
   });
   t.after(() => node.kill());
-  const [client, random] = [new Client(node.url), new SeededRandom(1)];
+  const client = new Client(node.url);
+  const random = new SeededRandom(1);
   const write = async (timestampsMs: readonly number[]): Promise<void> => {
     const series = Object.entries({ [costly]: 5, kube_pod_info: 50, http_requests_total: 10, [markup]: 1 }).flatMap(
       ([name, length]) =>
@@ -115,7 +116,8 @@ test('following the advice keeps the limits in force, and only operators see the
   const extraArguments = [`--web-config-file=${scratch.write('web.yml', webConfig)}`, '--scrape'];
   const node = await startTimbala({ directory, config, extraArguments });
   t.after(() => node.kill());
-  const [operator, shop] = [new Client(node.url, 'operator'), new Client(node.url, 'shop')];
+  const operator = new Client(node.url, 'operator');
+  const shop = new Client(node.url, 'shop');
   for (const __name__ of ['debug_a', 'debug_b']) await shop.write({ __name__ }, 1);
   const adviceFor = async (user: CallerName, metric: string): Promise<{ words: string; text: string }> => {
     const extraHTTPHeaders = { authorization: `Bearer ${user}` };
@@ -133,7 +135,8 @@ test('following the advice keeps the limits in force, and only operators see the
     writeFileSync(join(directory, 'prometheus.yml'), text);
     assert.equal((await operator.send('/-/reload', { method: 'POST' })).status, 200);
   };
-  const [dropA, dropB] = ['{__name__=~"debug_a"}', '{__name__=~"debug_b"}'];
+  const dropA = '{__name__=~"debug_a"}';
+  const dropB = '{__name__=~"debug_b"}';
 
   const ofNone = await adviceFor('operator', 'debug_a');
   assert.match(ofNone.words, /prometheus\.yml, directly below the line timbala:.*metric_relabel_configs/s);

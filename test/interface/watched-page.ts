@@ -31,7 +31,8 @@ export class WatchedPage {
     this.page = page;
     page.on('pageerror', (error) => this.#problems.push(`threw: ${error.stack ?? error.message}`));
     page.on('console', (message) => {
-      const [text, { url }] = [message.text(), message.location()];
+      const text = message.text();
+      const { url } = message.location();
       // A query that the node refuses, or a node that a test has ended, is shown to the person; the browser logs it as well.
       if (message.type() !== 'error' || /status of [45]\d\d/.test(text)) return;
       if (this.#endedOrigin && url.startsWith(`${this.#endedOrigin}/`) && text.includes('net::ERR_')) return;

@@ -33,7 +33,8 @@ export async function runCommand(
   { words, writer, killedAt = Infinity }: CommandCall,
 ): Promise<CommandOutcome> {
   const killed = Promise.withResolvers<'interrupted'>();
-  let [requestsCount, output] = [0, ''];
+  let requestsCount = 0;
+  let output = '';
   const onRequest = (): Promise<void> | void => {
     if (++requestsCount < killedAt) return undefined;
     killed.resolve('interrupted');

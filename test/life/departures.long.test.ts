@@ -8,7 +8,8 @@ import { BucketSite, type Setting, windowsMs } from '../bucket/site.ts';
 import { writeBody } from '../fixtures/server/node.ts';
 import { Machine } from './machine.ts';
 
-const [seriesCount, samplesPerWindow] = [400, 60];
+const seriesCount = 400;
+const samplesPerWindow = 60;
 const allCount = windowsMs.length * seriesCount * samplesPerWindow;
 /** Each of five members uses about nine tenths of this. */
 const sizeBytes = 360 * kib;

@@ -115,7 +115,8 @@ export class Expectation {
 
   /** Throws if the answer has a wrong sample. Returns what it lacks: some samples come back only after seconds. */
   judge({ samples, warnings, asked }: Reading, isTroubled: boolean): Violation | undefined {
-    const [held, answered] = [this.#contents.samples, Holding.of(samples)];
+    const held = this.#contents.samples;
+    const answered = Holding.of(samples);
     const hasWarned = warnings.length > 0;
     if (answered.cells.length < samples.length) throw new Violation('answer', 'a series is shown twice');
     for (const sample of samples) {

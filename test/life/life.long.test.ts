@@ -50,7 +50,8 @@ const besideDamage = (nodesCount: number): LifePlan => ({
 // Three nodes send their parts whole. Of four, each picks pages out of them.
 for (const nodesCount of [3, 4]) {
   test(`one of ${nodesCount} nodes is filled while another has damaged pages`, async () => {
-    const [plan, lines] = [besideDamage(nodesCount), new Array<string>()];
+    const plan = besideDamage(nodesCount);
+    const lines = new Array<string>();
     const played = await play(plan, (line) => lines.push(line));
     assert.ok(!played.violation, report(plan, played));
     assert.ok(lines.some((line) => line.includes('PART_CORRUPT')));

@@ -56,7 +56,8 @@ export class Life {
     const { nodesCount, hasTenants, retentionDays, settings, secondSite } = this.#birth;
     const plans = [{ nodesCount, settings }, ...(secondSite ? [{ nodesCount: 1, settings: secondSite }] : [])];
     for (const [index, plan] of plans.entries()) {
-      const [bucket, archive] = [this.around.newPlace(`s3://old/${index}`), new Archive(this.around, `/mnt/${index}`)];
+      const bucket = this.around.newPlace(`s3://old/${index}`);
+      const archive = new Archive(this.around, `/mnt/${index}`);
       const site = await this.found({ ...plan, hasTenants, retentionDays, bucket, archive });
       archive.belongTo(site);
       this.sites.push(site);

@@ -134,7 +134,8 @@ export class Machine {
   kill(): void {
     if (!this.isUp) return;
     const { network, web, world } = this.#around;
-    [this.#process, this.bucketTurnsLeft] = [undefined, Infinity];
+    this.#process = undefined;
+    this.bucketTurnsLeft = Infinity;
     network.crash(this.host);
     web.cut(this.host);
     this.disk = this.disk.afterCrash(new SeededRandom(world.random.uint32()));

@@ -42,7 +42,8 @@ async function main(): Promise<void> {
     throw new Error('usage: npm run trial -- life SEED [COUNT] [--whole] [--show] [--plant=NAME]');
   const { plant } = values;
   const left = Array.from({ length: count }, (_, index) => first + index);
-  let [doneCount, failedCount] = [0, 0];
+  let doneCount = 0;
+  let failedCount = 0;
   const work = async (): Promise<void> => {
     while (left.length > 0) {
       const task = { seeds: left.splice(0, seedsPerThread), isWhole: values.whole || values.show, plant };

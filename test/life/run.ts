@@ -96,7 +96,8 @@ export async function play(plan: LifePlan, show: (line: string) => void = () => 
 
 /** Leaves out steps while the life still breaks the same promise. No single step of the result can be left out. */
 export async function shorten(plan: LifePlan, failed: Played): Promise<Played> {
-  let [kept, shortest] = [plan.steps.slice(0, failed.begunCount), failed];
+  let kept = plan.steps.slice(0, failed.begunCount);
+  let shortest = failed;
   for (let size = Math.ceil(kept.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
     for (let end = kept.length; end > 0; end = Math.min(end - size, kept.length)) {
       const fewer = kept.toSpliced(Math.max(0, end - size), Math.min(size, end));

@@ -93,7 +93,8 @@ export class Site {
     const { name, bucket, archive } = this.plan;
     const named = { name, bucketUrl: bucket.url, backupsUrl: archive.place.url };
     for (const [path, text] of filesOf(named, settings, mistake)) this.#files.set(path, text);
-    [this.settings, this.mistake] = [settings, mistake];
+    this.settings = settings;
+    this.mistake = mistake;
     if (settings.entry) this.restoredEntry = undefined;
     if (!mistake) this.#hasStartedWithMistake = false;
   }

@@ -17,7 +17,8 @@ import { openStore, withView, writeHistory } from './store.ts';
 
 const queriesCount = Number(process.env['TIMBALA_TEST_QUERIES'] ?? 300);
 /** A day that is merged into a part with rollups, and some hours in the head. */
-const [fromMs, toMs] = [todayMs - dayMs, todayMs + 3 * hourMs];
+const fromMs = todayMs - dayMs;
+const toMs = todayMs + 3 * hourMs;
 const podsCount = 12;
 
 const metrics = [

@@ -110,7 +110,8 @@ export function histograms(random: SeededRandom, intervalMs: number): () => Nati
     if (schema > 0 && happens(random, intervalMs, 10 * hourMs)) {
       const coarser = new Map<number, number>();
       for (const [index, count] of counts) coarser.set((index + 1) >> 1, (coarser.get((index + 1) >> 1) ?? 0) + count);
-      [schema, counts] = [schema - 1, coarser];
+      schema = schema - 1;
+      counts = coarser;
     }
     for (let left = random.below(4); left > 0; left--) {
       const value = (1 + random.below(16)) / 4;

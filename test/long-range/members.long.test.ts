@@ -92,7 +92,8 @@ async function answerOf(url: string, user: string) {
 async function compare(count: number): Promise<void> {
   let answeredCount = 0;
   for (let i = 0; i < count; i++) {
-    const [query, user] = [randomQuery(random, bordersMs), pick(random, ['shop', 'shop', 'both', 'restricted'])];
+    const query = randomQuery(random, bordersMs);
+    const user = pick(random, ['shop', 'shop', 'both', 'restricted']);
     const times =
       'timeMs' in query ? { time: query.timeMs } : { start: query.startMs, end: query.endMs, step: query.stepMs };
     const form = new URLSearchParams(

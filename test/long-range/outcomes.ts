@@ -49,7 +49,8 @@ export function difference(found: unknown, expected: unknown, tolerance: number,
   }
   const place = 'labels' in expected && !Array.isArray(expected.labels) ? `${path} ${String(expected.labels)}` : path;
   for (const key of new Set([...Object.keys(expected), ...Object.keys(found)])) {
-    const [one, other] = [Reflect.get(found, key), Reflect.get(expected, key)];
+    const one = Reflect.get(found, key);
+    const other = Reflect.get(expected, key);
     const inner = Object.is(one, other) ? undefined : difference(one, other, tolerance, `${place}.${key}`);
     if (inner) return inner;
   }

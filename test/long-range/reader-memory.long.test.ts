@@ -25,7 +25,9 @@ async function usedBytes(): Promise<number> {
 }
 
 test('after a query of each of many months, a reader keeps little more than its cache', async () => {
-  const [monthsCount, podsCount, cacheBytes] = [16, 1000, 2 * mib];
+  const monthsCount = 16;
+  const podsCount = 1000;
+  const cacheBytes = 2 * mib;
   const { storage, clock, disk } = await openStore();
   const timesMs = Array.from({ length: monthsCount }, (_, month) => firstMs - 32 * dayMs * month);
   for (const timeMs of timesMs) {
@@ -37,7 +39,8 @@ test('after a query of each of many months, a reader keeps little more than its 
     await clock.runUntil(storage.ingester.write(wrapSnappy(encodeWriteRequest(series))));
     await clock.runUntil(storage.ingester.flushNow());
   }
-  const [[ingester, ofIngester], [compactor, ofCompactor]] = [createInlineChannel(), createInlineChannel()];
+  const [ingester, ofIngester] = createInlineChannel();
+  const [compactor, ofCompactor] = createInlineChannel();
   storage.ingester.serve(ofIngester);
   storage.compactor.serve(ofCompactor);
   const ports = { disk, clock, random: new SimRandom(1), log: quietLog, modules };

@@ -196,7 +196,8 @@ test('of a pair, the server whose samples count gives its rollups', async () => 
 test('other nodes send rollups, and the samples that turn out to be needed', async () => {
   for (const metric of ['steady_total', 'paired_total', '{__name__=~"latency|retyped"}']) {
     const text = `last_over_time(${metric}[6h])${metric.startsWith('{') ? '' : ` + rate(${metric}[6h15s])`}`;
-    const [ofSamples, ofRollups] = [new SpreadStore(world), new SpreadStore(world)];
+    const ofSamples = new SpreadStore(world);
+    const ofRollups = new SpreadStore(world);
     const expected = await ofSamples.withView(asking(text, {}, false));
     const found = await ofRollups.withView(asking(text, {}, true));
     assert.deepEqual(found.value, expected.value);

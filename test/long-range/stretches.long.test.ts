@@ -114,7 +114,8 @@ test('the stretches of an explanation add up to one tree, in which each series c
     parts: parts.map(counted),
   });
   const query = { ...lastDays(daysCount, text), explainWith: () => 0 };
-  const [cut, whole] = [await ask(query), await ask(query, { stretchMs: Infinity })];
+  const cut = await ask(query);
+  const whole = await ask(query, { stretchMs: Infinity });
   assert.deepEqual(cut.explained?.parts.map(counted), whole.explained?.parts.map(counted));
   assert.equal(cut.explained?.parts[0]?.unmatched?.left.seriesCount, daysCount / 10);
 });

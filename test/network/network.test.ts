@@ -267,7 +267,8 @@ suite('the simulated network only', () => {
       network
         .at(host)
         .bindDatagrams({ host, port: 1 }, { onDatagram: (_, from) => void received.push(`${from.host} to ${host}`) });
-    const [a, b] = [await socketOf('a'), await socketOf('b')];
+    const a = await socketOf('a');
+    const b = await socketOf('b');
     const exchange = (): string[] => {
       received.length = 0;
       a.send(b.address, Uint8Array.of(1));

@@ -28,7 +28,8 @@ async function problemsText({ url }: ServerProcess): Promise<string> {
 
 test('a bug in a flush is logged once with its stack, counted each time and shown, and the node goes on', async (t) => {
   const directory = folderOf(t);
-  const [trigger, planter] = [join(directory, 'trigger'), join(directory, 'planter.mjs')];
+  const trigger = join(directory, 'trigger');
+  const planter = join(directory, 'planter.mjs');
   writeFileSync(trigger, '');
   writeFileSync(
     planter,

@@ -169,7 +169,8 @@ async function setLimits(limits: object): Promise<void> {
 
 test('by default a write to the past is stored, and only the member that gets it logs, counts and shows it', async () => {
   for (const protocol of names) {
-    const [user, name] = [`sender-${protocol}`, `open_${protocol}`];
+    const user = `sender-${protocol}`;
+    const name = `open_${protocol}`;
     for (const index of [0, 2])
       assert.ok((await send(cluster.at(index), user, protocol, name, [nowMs - 6 * dayMs, nowMs])).ok);
     assert.deepEqual(
@@ -212,7 +213,8 @@ test('max_sample_age skips older samples at every member, says why, and stores t
     for (const protocol of names) {
       const name = `closed_${protocol}_${index}`;
       const response = await send(node, 'sender', protocol, name, [oldMs, nowMs - 29 * dayMs]);
-      const [text, counts] = [await response.text(), countsOf(protocol)];
+      const text = await response.text();
+      const counts = countsOf(protocol);
       assert.equal(response.status, { v1: 204, v2: 400, otlp: 200, text: 400 }[protocol], text);
       if (protocol === 'otlp') assert.match(text, /"partialSuccess":\{"rejectedDataPoints":"?2\b/);
       else assert.equal(response.headers.get('x-timbala-skipped-samples'), `${counts.samplesCount}`);

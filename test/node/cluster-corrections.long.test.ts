@@ -85,7 +85,8 @@ test('a delete at a member whose clock is behind covers the samples that others 
   t.after(() => skewed.close());
   await skewed.start();
   await skewed.ready();
-  const [behind, usual] = [skewed.at(0).url, skewed.at(1).url];
+  const behind = skewed.at(0).url;
+  const usual = skewed.at(1).url;
   const timeMs = Date.now() + 5 * minuteMs;
   assert.equal((await postWrite(usual, writeBody([oneSample({ __name__: 'door' }, timeMs, 1)]))).status, 204);
   const answer = async (): Promise<string> =>

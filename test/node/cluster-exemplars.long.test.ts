@@ -69,7 +69,8 @@ test('every node finds the exemplars that any node accepted, also while one is d
 });
 
 test('too many exemplars are thinned out over the whole range, with a warning', async () => {
-  const [daysCount, scrapesPerDay] = [3, 3600];
+  const daysCount = 3;
+  const scrapesPerDay = 3600;
   for (let day = 0; day < daysCount; day++) {
     const series = Array.from({ length: seriesCount }, (_, i) => ({
       labels: ['__name__', 'request_seconds_bucket', 'le', String(i)],

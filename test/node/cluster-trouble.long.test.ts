@@ -67,7 +67,8 @@ test('a member that is cut off ends the connection of a refused write, and still
 
 test('a member that can not save the cluster state is not ready, names its own disk, and recovers', () =>
   withCluster(async (cluster) => {
-    const [full, other] = [cluster.at(0), cluster.at(1)];
+    const full = cluster.at(0);
+    const other = cluster.at(1);
     await until(async () => (await mayStop(other)) === '200 yes', 'the cluster has settled');
     const { capacityBytes } = full.disk;
     fill(full.disk);

@@ -82,7 +82,9 @@ test('an export that waits for its client is listed, holds up no query, and neve
   await writeLoad(node.url, 50, 6000);
   // Its lines are far more than the buffers of a socket take.
   const url = exportUrl(node, 'match[]=load&max_rows_per_line=1');
-  const [read, ended, left] = [await begun(url), await begun(url), await begun(url)];
+  const read = await begun(url);
+  const ended = await begun(url);
+  const left = await begun(url);
   left.destroy();
   await until(async () => (await activeAt(node)).length === 2, 'the export of a client that has gone has ended');
   assert.equal((await fetch(`${node.url}/api/v1/query?query=count_over_time(load[30d])`)).status, 200);

@@ -31,11 +31,9 @@ const holdingModule = (hold: string, flushing: string): string => `
 
 test('a restarted member answers queries during its first flush, though its query workers load after that has begun', async (t) => {
   const directory = temporaryDirectory('first-flush');
-  const [hold, flushing, holder] = [
-    join(directory, 'hold'),
-    join(directory, 'flushing'),
-    join(directory, 'holder.mjs'),
-  ];
+  const hold = join(directory, 'hold');
+  const flushing = join(directory, 'flushing');
+  const holder = join(directory, 'holder.mjs');
   writeFileSync(holder, holdingModule(hold, flushing));
   const cluster = await LocalCluster.start({
     directory,

@@ -50,7 +50,8 @@ async function find({ url }: TestNode, name: string): Promise<unknown> {
 }
 
 test('a node whose --peers name only itself works alone, reports it, and later joins with its data', async () => {
-  const [address, loneAddress] = [await freeAddress(), await freeAddress()];
+  const address = await freeAddress();
+  const loneAddress = await freeAddress();
   const mistaken = await start(address, address);
   await until(() => isReady(mistaken), 'it is ready');
   assert.equal(await write(mistaken, 'early'), 204);
@@ -58,7 +59,8 @@ test('a node whose --peers name only itself works alone, reports it, and later j
   const { underWay } = await clusterStatusOf(mistaken);
   assert.match(underWay.join(), /--peers names only this node.*works alone/);
 
-  const [first, second] = [await freeAddress(), await freeAddress()];
+  const first = await freeAddress();
+  const second = await freeAddress();
   const names = `${first},${second}`;
   const others = await Promise.all([start(first, names), start(second, names)]);
   await until(async () => (await Promise.all(others.map(isReady))).every(Boolean), 'the right cluster');

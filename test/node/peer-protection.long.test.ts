@@ -119,7 +119,8 @@ test('the end of a certificate is announced, and a renewal needs no restart', as
 
 test('a member that the others refuse does not count as healthy', async (t) => {
   for (const name of ['old-ca', 'new-ca']) certify(name, 3650);
-  const [ofOld, ofNew] = [certify('of-old', 365, 'old-ca'), certify('of-new', 365, 'new-ca')];
+  const ofOld = certify('of-old', 365, 'old-ca');
+  const ofNew = certify('of-new', 365, 'new-ca');
   const given = [ofOld, ofOld, ofOld];
   const cluster = await started(t, (index) => given[index] ?? {});
   await until(async () => (await textOf(cluster.at(0), '/-/may-stop')) === 'yes\n', 'a member may stop');

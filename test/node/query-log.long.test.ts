@@ -18,7 +18,8 @@ function shellOf(t: TestContext): Shell {
 
 async function nodeWith(t: TestContext, path: string, web = '') {
   const shell = shellOf(t);
-  const [configFile, webFile] = [join(shell.directory, 'timbala.yml'), join(shell.directory, 'web.yml')];
+  const configFile = join(shell.directory, 'timbala.yml');
+  const webFile = join(shell.directory, 'web.yml');
   writeFileSync(configFile, `global: {query_log_file: ${path}}`);
   writeFileSync(webFile, web);
   const started = await startTestNode(undefined, {

@@ -119,7 +119,8 @@ test('a member without the file names the member that has it', async (t) => {
   t.after(() => cluster.close());
   await cluster.start();
   await cluster.ready();
-  const [other, there] = [cluster.at(2), `, on the member ${cluster.names[0]}`];
+  const other = cluster.at(2);
+  const there = `, on the member ${cluster.names[0]}`;
   await until(async () => (await answerToNew(other, 'm')).includes(there), 'the member knows the file');
   has(await answerToNew(other, 'm'), `raise the limit in ${path}, line 5${there}`);
   await write(other, many('m', 50));
@@ -148,7 +149,8 @@ test('a mistyped retention names the one member whose file has it, and sets the 
   t.after(() => cluster.close());
   await cluster.start();
   await cluster.ready();
-  const [{ url }, wrongPath = ''] = [cluster.at(0), paths[1]];
+  const { url } = cluster.at(0);
+  const wrongPath = paths[1] ?? '';
   const gauge = async () =>
     /^timbala_retention_shortened (\d)/m.exec(await (await fetch(`${url}/metrics`)).text())?.[1];
   await fill(url);

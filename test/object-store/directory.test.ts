@@ -80,7 +80,8 @@ test('a file or a folder in the way is named, and stays', async () => {
 test('temporary files are not listed, and those of a crash are removed a day later', async () => {
   const url = newPath();
   const objects = await openObjectStore({ url }, 'create');
-  const [old, fresh] = [`.timbala-${randomUUID()}.tmp`, `.timbala-${randomUUID()}.tmp`];
+  const old = `.timbala-${randomUUID()}.tmp`;
+  const fresh = `.timbala-${randomUUID()}.tmp`;
   for (const name of [old, fresh, 'notes.tmp']) writeFileSync(join(url, name), '');
   const past = new Date(Date.now() - 2 * dayMs);
   for (const name of [old, 'notes.tmp']) utimesSync(join(url, name), past, past);
@@ -132,7 +133,8 @@ const withoutMounts =
   'SKIPPED, NOT PROVED: this user can have no mounts of its own';
 
 test('nothing is written below a mount point, until its file system is back', { skip: withoutMounts }, async () => {
-  const [url, share] = [newPath(), newPath()];
+  const url = newPath();
+  const share = newPath();
   for (const folder of [url, share]) mkdirSync(folder);
   const program = `
     const run = (...words) => process.getBuiltinModule('node:child_process').execFileSync(words[0], words.slice(1));

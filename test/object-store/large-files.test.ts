@@ -19,11 +19,13 @@ test('a helper that moves four objects at once stays within its share of the mem
   const ownBytes = (): number =>
     kib * Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
   // Among the sources, a helper also holds the program that strips their types. The shipped one takes this much when idle.
-  const [idleBytes, shippedBytes] = [ownBytes(), 12 * mib];
+  const idleBytes = ownBytes();
+  const shippedBytes = 12 * mib;
   let peakBytes = 0;
   const watch = setInterval(() => (peakBytes = Math.max(peakBytes, ownBytes())), 5);
   t.after(() => clearInterval(watch));
-  const [objects, bytes] = [await DirectoryObjects.open(scratchFolder(), 'write', call), randomBytes(16 * mib + 1)];
+  const objects = await DirectoryObjects.open(scratchFolder(), 'write', call);
+  const bytes = randomBytes(16 * mib + 1);
   const move = async (key: string): Promise<void> => {
     await objects.put(key, bytes);
     assert.ok(bytes.equals(await objects.get(key)));

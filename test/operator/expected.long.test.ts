@@ -20,7 +20,8 @@ const lacked =
   /(\w+)_sd_configs: this service discovery is not|(sigv4) is unknown|(dns)_sd_configs.0.type| \/(?!etc\/prometheus)\S+ is (forbidden)/;
 
 test('every file that promtool accepts loads, and each job that is left out is named', { skip }, async (t) => {
-  const [all, folder] = [scratchFolder(), scratchFolder()];
+  const all = scratchFolder();
+  const folder = scratchFolder();
   execFileSync('tar', ['-xzf', archive.path(), '-C', all]);
   const texts = new Map(readdirSync(all).map((name) => [name, readFileSync(join(all, name), 'utf8')]));
   for (const [name, text] of texts) writeFileSync(join(all, name), withPlaceholdersFilled(text));
@@ -32,7 +33,8 @@ test('every file that promtool accepts loads, and each job that is left out is n
   assert.ok(accepted.length > 400);
   const certificates = [...texts.values()].join().match(/(?<=\/etc\/prometheus\/certs\/)\S+/g) ?? [];
   mountVolume(join(folder, 'certs'), Object.fromEntries(certificates.map((name) => [name, 'any'])));
-  const [reasons, unexpected]: [string[], string[]] = [[], []];
+  const reasons: string[] = [];
+  const unexpected: string[] = [];
   for (const [file, text] of accepted) {
     mountConfig(folder, text);
     const reader = new GeneratedFolder({ folder, furtherFolders: [] }, { parser, files: operatorFiles, checkTls() {} });

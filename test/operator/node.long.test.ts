@@ -15,7 +15,8 @@ const problemsAt = async (url: string): Promise<string> =>
 
 test('generated jobs and rules run, stay within their bounds, and outlast a start without their file', async (t) => {
   const directory = scratchFolder();
-  const [folder, keyFile] = [join(directory, 'operator'), join(directory, 'key')];
+  const folder = join(directory, 'operator');
+  const keyFile = join(directory, 'key');
   const requests = new Set<string>();
   let alertLabels: unknown;
   const address = await serve(t, (request, response) => {
@@ -126,7 +127,8 @@ test('generated jobs and rules run, stay within their bounds, and outlast a star
 
 test('a large file of the node itself is parsed by a worker, with its lines, and the files that it names are watched', async (t) => {
   const directory = scratchFolder();
-  const [file, more] = [join(directory, 'large.yml'), join(directory, 'more.yml')];
+  const file = join(directory, 'large.yml');
+  const more = join(directory, 'more.yml');
   const jobs = Array.from({ length: 300 }, (_, index) => ({ job_name: `${index}`.padEnd(250, 'x') }));
   writeFileSync(file, generatedYaml({ scrape_configs: jobs, scrape_config_files: [more], global: { wrong: 1 } }));
   writeFileSync(more, 'scrape_configs: []');

@@ -22,7 +22,8 @@ const post = async (url: string, entry: object, timeoutMs = 20_000): Promise<num
   (await new NodeHttpClient().post(url, 'application/json', '[]', timeoutMs, settingsOf(entry))).status;
 
 test('an intermediate authority is trusted by itself, and its sibling is not', { skip }, async () => {
-  const [ours, theirs] = [await startServer(demandingTls()), await startServer(tlsOf('theirs'))];
+  const ours = await startServer(demandingTls());
+  const theirs = await startServer(tlsOf('theirs'));
   assert.equal(await post(ours.url, { tls_config: filesOf('ours') }), 200);
   assert.equal(await post(theirs.url, { tls_config: { ...filesOf('ours'), insecure_skip_verify: true } }), 200);
   await assert.rejects(post(theirs.url, { tls_config: filesOf('ours') }), /HTTP_NOT_SENT: .*issuer certificate/);
@@ -50,7 +51,8 @@ test('an address in server_name is not expected of an HTTPS proxy', { skip }, as
 });
 
 test('only the proxy gets its headers, and only the Alertmanager its log-in', { skip }, async () => {
-  const [{ outsideUrl, requests }, proxy] = [await startServer(demandingTls()), await startProxy()];
+  const { outsideUrl, requests } = await startServer(demandingTls());
+  const proxy = await startProxy();
   const entry = { tls_config: filesOf('ours'), bearer_token: 'own', proxy_url: proxy.urlWithLogIn };
   for (const team of ['a', 'b'])
     assert.equal(await post(outsideUrl, { ...entry, proxy_connect_header: { 'X-Team': [team, 'all'] } }), 200);
@@ -64,7 +66,9 @@ test('only the proxy gets its headers, and only the Alertmanager its log-in', { 
 });
 
 test('the variables count only with proxy_from_environment, and loopback is spared only with no_proxy', async () => {
-  const [{ url, outsideUrl }, named, usual] = [await startServer(), await startProxy(), await startProxy()];
+  const { url, outsideUrl } = await startServer();
+  const named = await startProxy();
+  const usual = await startProxy();
   Object.assign(process.env, { HTTP_PROXY: usual.url, NO_PROXY: 'other.test' });
   await post(`${url}/1`, {});
   await post(`${url}/2`, { proxy_url: named.url });

@@ -27,7 +27,8 @@ const read = async (...all: Parameters<typeof open>): Promise<string> => await t
 
 suite('with TLS', { skip }, () => {
   test('an intermediate authority is trusted by itself, and its sibling is not', async () => {
-    const [ours, theirs] = [await startServer(tlsOf('ours')), await startServer(tlsOf('theirs'))];
+    const ours = await startServer(tlsOf('ours'));
+    const theirs = await startServer(tlsOf('theirs'));
     assert.equal(await read(ours.url, { caFile }), 'object');
     assert.equal(await read(theirs.url, {}, { AWS_CA_BUNDLE: pathOf('root.crt') }), 'object');
     // A connection to it is still open.
@@ -73,7 +74,8 @@ suite('with TLS', { skip }, () => {
   });
 
   test('a tunnel does not weaken the checks of certificates', async () => {
-    const [proxy, foreign] = [await startProxy(), await startProxy({ tls: tlsOf('theirs') })];
+    const proxy = await startProxy();
+    const foreign = await startProxy({ tls: tlsOf('theirs') });
     const through = async (url: string, tls: ReturnType<typeof tlsOf>): Promise<string> =>
       await read((await startServer(tls)).outsideUrl, { caFile }, { HTTPS_PROXY: url });
     await assert.rejects(through(proxy.url, tlsOf('theirs')), /name its CA file/);
@@ -89,7 +91,8 @@ suite('with TLS', { skip }, () => {
     const sts = await startServer(demandingTls(), (_, response) =>
       response.end(`<${action}Response>${result}</${action}Response>`),
     );
-    const [bucket, proxy] = [await startServer(), await startProxy()];
+    const bucket = await startServer();
+    const proxy = await startProxy();
     writeFileSync(pathOf('token'), 'of-the-pod');
     const place = { url: 's3://b', endpoint: bucket.url, credentials: 'aws', caFile, certFile, keyFile };
     await runProgram(`await (await openObjectStore(${JSON.stringify(place)}, 'read')).get('key');`, {
@@ -155,10 +158,8 @@ const bucketAt =
 
 test('an endpoint with the name of the bucket is named as the mistake, and gets no object', async () => {
   const variables = { HTTP_PROXY: (await startProxy()).url, NO_PROXY: '' };
-  const [inPath, inHost] = [
-    await startServer(undefined, bucketAt('/metrics/')),
-    await startServer(undefined, bucketAt('/')),
-  ];
+  const inPath = await startServer(undefined, bucketAt('/metrics/'));
+  const inHost = await startServer(undefined, bucketAt('/'));
   const endpoints = [
     `${inPath.url}/metrics`,
     `${inPath.url}/metrics/site/`,

@@ -7,7 +7,8 @@ import { freeAddress } from '../support/ports.ts';
 import { demandingTls, skip, startServer, tlsOf } from './company.ts';
 
 async function assertExplained(url: string, expected: RegExp, tls = {}): Promise<void> {
-  const [client, options] = [new NodeHttpClient(), { tls } as ClientOptions];
+  const client = new NodeHttpClient();
+  const options = { tls } as ClientOptions;
   const isExplained = ({ message }: Error): boolean =>
     expected.test(message) && !/SSL routines|\.c:\d|\n/.test(message);
   const listener = { onHead: () => false, onData() {} };
@@ -16,7 +17,8 @@ async function assertExplained(url: string, expected: RegExp, tls = {}): Promise
 }
 
 test('a wrong scheme is named in both directions, and so is a closed port', { skip }, async () => {
-  const [plain, secure] = [await startServer(), await startServer(tlsOf('ours'))];
+  const plain = await startServer();
+  const secure = await startServer(tlsOf('ours'));
   await assertExplained(plain.url.replace('http:', 'https:'), /speaks HTTP, not HTTPS; set scheme: http,/);
   await assertExplained(secure.url.replace('https:', 'http:'), /set scheme: https/);
   await assertExplained(`http://${await freeAddress()}`, /connection refused; .*ECONNREFUSED/);

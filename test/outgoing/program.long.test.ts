@@ -57,7 +57,8 @@ suite('behind a proxy, with certificates of clients', { skip }, () => {
 
   before(async () => {
     proxy = await startProxy();
-    [collector, alertmanager] = [await startServer(demandingTls()), await startServer(tlsOf('theirs'))];
+    collector = await startServer(demandingTls());
+    alertmanager = await startServer(tlsOf('theirs'));
     bucket = await startServer(demandingTls(), (_, answer) =>
       answer.writeHead(404).end('<Error><Code>NoSuchKey</Code></Error>'),
     );

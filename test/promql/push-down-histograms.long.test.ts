@@ -59,7 +59,8 @@ test(`random aggregations of histograms answer as over all series (seed ${seed},
   const hasEnough = (): boolean => summedCount > queriesCount / 10;
   for (let i = 0; i < (hasEnough() ? 1 : 2) * queriesCount; i++) {
     const shares = pick(random, divisions);
-    let [hasSelected, hasSums] = [false, false];
+    let hasSelected = false;
+    let hasSums = false;
     const shared: Queryable = Object.assign(new MemoryQueryable(), {
       select: (requests, control) => {
         hasSelected = true;

@@ -105,9 +105,11 @@ function shown(value: QueryValue): string[] {
 /** Compensated sums in another order may differ in their last digits; nothing else may. */
 function isSame(found: string, expected: string): boolean {
   if (found === expected) return true;
-  const [foundAt, expectedAt] = [found.lastIndexOf(' '), expected.lastIndexOf(' ')];
+  const foundAt = found.lastIndexOf(' ');
+  const expectedAt = expected.lastIndexOf(' ');
   if (found.slice(0, foundAt) !== expected.slice(0, expectedAt)) return false;
-  const [a, b] = [Number(found.slice(foundAt)), Number(expected.slice(expectedAt))];
+  const a = Number(found.slice(foundAt));
+  const b = Number(expected.slice(expectedAt));
   return Math.abs(a - b) <= 1e-12 * Math.abs(b);
 }
 
@@ -141,7 +143,8 @@ function nextRange(random: SeededRandom, { reach }: FragmentRequest): { fromMs: 
   const fromMs = reach.startMs - reach.beforeMs;
   const toMs = reach.startMs + (reach.stepsCount - 1) * reach.stepMs + reach.afterMs;
   if (random.below(2) === 0) return { fromMs, toMs };
-  const [a, b] = [fromMs + random.below(toMs - fromMs + 1), fromMs + random.below(toMs - fromMs + 1)];
+  const a = fromMs + random.below(toMs - fromMs + 1);
+  const b = fromMs + random.below(toMs - fromMs + 1);
   return { fromMs: random.below(2) === 0 ? fromMs : Math.min(a, b), toMs: Math.max(a, b) };
 }
 

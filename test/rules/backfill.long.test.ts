@@ -113,7 +113,8 @@ test('slots that fail are listed, and the other slots and rules are stored', asy
 test('a range that ends in the future is done at the present, so a caller whose clock is ahead does not ask for ever', async (t) => {
   const node = await PastNode.start(t);
   await node.setRules({ record: 'shop:total', expr: `sum(${hourly})` });
-  const [startMs, endMs] = [Date.now() - 2 * hourMs, Date.now() + 24 * hourMs];
+  const startMs = Date.now() - 2 * hourMs;
+  const endMs = Date.now() + 24 * hourMs;
   const body = new URLSearchParams({ rule: 'shop:total', start: `${startMs / 1000}`, end: `${endMs / 1000}` });
   const answer = await fetch(`${node.url}/api/v1/rules/backfill`, { method: 'POST', body });
   const { data } = (await answer.json()) as { data: { nextMs: number } };

@@ -37,7 +37,8 @@ test('large results, reports, groups and backfills, and invalid alerts, stay wit
   const node = await ServerProcess.spawn(launch);
   context.after(() => node.kill());
   await node.ready(launch.readyPath);
-  const [shop, search] = [new Client(launch.url, 'shop'), new Client(launch.url, 'search')];
+  const shop = new Client(launch.url, 'shop');
+  const search = new Client(launch.url, 'search');
   const series = Array.from({ length: 1000 }, (_, n) =>
     oneSample({ __name__: 'errors', n: `${n}` }, Date.now() - 5000, 1),
   );

@@ -83,7 +83,8 @@ test('Grafana finds that it may edit rules', async () => {
   const { data } = JSON.parse((await send('GET', '/api/v1/status/buildinfo')).text);
   assert.equal(data.features.ruler_config_api, 'true');
   // It takes a 404 without these words for a ruler that is turned off.
-  const [probe, namespace] = [await grafana('GET', ['test', 'test']), await grafana('GET', ['test'])];
+  const probe = await grafana('GET', ['test', 'test']);
+  const namespace = await grafana('GET', ['test']);
   assert.match(`${probe.status} ${probe.text}`, /^404 .*group does not exist/);
   assert.match(`${namespace.status} ${namespace.text}`, /^404 .*no rule groups found/);
 });

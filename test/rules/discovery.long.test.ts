@@ -6,7 +6,8 @@ import { ApiServer, withoutApiServer } from '../install/api-server.ts';
 import { startAlertmanager, withoutAlertmanager } from './alertmanager.ts';
 import { quickGroup, Scratch } from './support.ts';
 
-const [scratch, otherScratch] = [new Scratch(), new Scratch()];
+const scratch = new Scratch();
+const otherScratch = new Scratch();
 const pods = '/api/v1/namespaces/monitoring/pods';
 
 async function addPod(api: ApiServer, name: string, app: string, address: string): Promise<void> {

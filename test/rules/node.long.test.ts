@@ -59,7 +59,8 @@ test('files are read again when they change, and a mistake leaves the old rules 
 
 test("Mimir's API keeps names and texts as they are", async (t) => {
   const { url } = await start(t);
-  const [namespace, name] = ['a/b "c"', '<ü>: %2F #'];
+  const namespace = 'a/b "c"';
+  const name = '<ü>: %2F #';
   const group = {
     name,
     interval: '1m',
@@ -205,7 +206,8 @@ test('after a restart, the results for single servers of a pair go on, and end o
 });
 
 test('with a clock that is far ahead, the results of present and removed rules make no sample expire', async (t) => {
-  const [nowMs, offsetMs] = [Date.now(), 400 * dayMs];
+  const nowMs = Date.now();
+  const offsetMs = 400 * dayMs;
   const first = await start(t, { retention: '30d' });
   await postWrite(first.url, writeBody([oneSample({ __name__: 'old' }, nowMs - dayMs, 1)]));
   await first.node.close();

@@ -78,10 +78,12 @@ async function differences(texts: readonly string[], expected: readonly string[]
 
 test(`${templatesCount} random templates give promtool's text`, { skip: withoutPromtool }, async () => {
   const random = new SeededRandom(testSeed);
-  const [refused, wrong]: [string[], string[]] = [[], []];
+  const refused: string[] = [];
+  const wrong: string[] = [];
   let errorsCount = 0;
   for (const value of values) {
-    const [texts, expected]: [string[], string[]] = [[], []];
+    const texts: string[] = [];
+    const expected: string[] = [];
     while (texts.length < templatesCount / values.length) {
       const text = randomTemplate(random);
       // See the next test.

@@ -27,7 +27,8 @@ test('a rolling upgrade keeps the labels of scraped series, and since when an al
   const ports = await freePorts(3);
   const peers = ports.map((port) => `127.0.0.1:${port}`);
   const start = async (gossipPort: number, checkout?: string): Promise<LocalNode> => {
-    const [label, extraArguments] = [`${gossipPort}`, ['--scrape=on', `--config-file=${file}`]];
+    const label = `${gossipPort}`;
+    const extraArguments = ['--scrape=on', `--config-file=${file}`];
     const directory = join(scratch.directory, label);
     const node = await LocalNode.prepare({ label, directory, gossipPort, peers, checkout, extraArguments });
     t.after(() => node.kill());

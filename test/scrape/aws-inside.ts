@@ -117,7 +117,8 @@ function discover(settings: object = {}) {
     onChange() {},
     onFailure() {},
   });
-  const [stop, failures] = [new AbortController(), Array<string>()];
+  const stop = new AbortController();
+  const failures = Array<string>();
   /** The zone ID of each target. */
   const refresh = async (): Promise<string[]> =>
     ((await poll(stop.signal, (reason) => failures.push(reason))) ?? [])
@@ -247,10 +248,12 @@ test('profiles with a role or single sign-on take the proxy, and sign on in thei
 
 test("a pod's role comes through the proxy and with the CA of the job, or else through HTTPS_PROXY", async () => {
   const cloud = await startCloud(undefined, tlsOf('ours'));
-  const [ofJob, ofMachine] = [await startProxy(), await startProxy()];
+  const ofJob = await startProxy();
+  const ofMachine = await startProxy();
   usePodRole();
   Object.assign(env, { AWS_ENDPOINT_URL_STS: cloud.outsideUrl, HTTPS_PROXY: ofMachine.url });
-  const [tls_config, tunnel] = [{ ca_file: pathOf('ours.crt') }, `CONNECT ${new URL(cloud.outsideUrl).host}`];
+  const tls_config = { ca_file: pathOf('ours.crt') };
+  const tunnel = `CONNECT ${new URL(cloud.outsideUrl).host}`;
   await assert.rejects(
     discover({ proxy_url: ofJob.url }).refresh(),
     /can't ask outside.test through the proxy .*certificate/,
@@ -265,7 +268,8 @@ test("a pod's role comes through the proxy and with the CA of the job, or else t
 test("the address of a container's credentials bypasses every proxy", async () => {
   const keys = { AccessKeyId: 'TASK', SecretAccessKey: 'dummy', Token: 'dummy', Expiration: '2100-01-01T00:00:00Z' };
   const agent = await startServer(undefined, (_, response) => response.end(JSON.stringify(keys)));
-  const [cloud, proxy] = [await startCloud(), await startProxy()];
+  const cloud = await startCloud();
+  const proxy = await startProxy();
   Object.assign(env, { AWS_CONTAINER_CREDENTIALS_FULL_URI: agent.url, HTTP_PROXY: proxy.url });
   assert.deepEqual(await discover({ proxy_url: proxy.url }).refresh(), whole);
   assert.deepEqual([new Set(proxy.asked()), cloud.asked[0]?.keyId], [new Set([`POST ${cloud.url}/`]), 'TASK']);

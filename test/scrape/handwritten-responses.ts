@@ -1,7 +1,9 @@
 // Responses as shell scripts and small devices write them. Each has the sample `temperature 21`, and its connection is closed afterwards.
 const body = 'temperature 21\n';
-const [ok, type] = ['HTTP/1.1 200 OK\r\n', 'Content-Type: text/plain\r\n'];
-const [length, chunked] = ['Content-Length: 15\r\n', 'Transfer-Encoding: chunked\r\n'];
+const ok = 'HTTP/1.1 200 OK\r\n';
+const type = 'Content-Type: text/plain\r\n';
+const length = 'Content-Length: 15\r\n';
+const chunked = 'Transfer-Encoding: chunked\r\n';
 const withStatus = (line: string): string => `${line}\r\n${type}\r\n${body}`;
 const withHeaders = (lines: string, rest = body): string => `${ok}${type}${lines}\r\n${rest}`;
 const withType = (value: string): string => `${ok}Content-Type: ${value}\r\n\r\n${body}`;

@@ -130,7 +130,8 @@ const relayTo =
 assert.deepEqual(networkInterfaces(), {}, 'this process has no network of its own');
 execFileSync('ip', ['link', 'set', 'lo', 'up']);
 await withEnding(async (t) => {
-  const [socketPath, profiles] = [join(folder, 'stand-in.sock'), join(folder, 'profiles')];
+  const socketPath = join(folder, 'stand-in.sock');
+  const profiles = join(folder, 'profiles');
   for (const name of Object.keys(process.env)) if (/^AWS_|_proxy$/i.test(name)) delete process.env[name];
   writeFileSync(
     profiles,
@@ -148,7 +149,8 @@ await withEnding(async (t) => {
   const aws = `http://${await serve(t, (request, response) => void relay(request, response).catch(() => response.destroy()))}`;
   process.env['AWS_ENDPOINT_URL_STS'] = aws;
   await once(createServer(docker).listen(socketPath).unref(), 'listening');
-  const [local, remote] = [{ host: `unix://${socketPath}` }, await serve(t, docker)];
+  const local = { host: `unix://${socketPath}` };
+  const remote = await serve(t, docker);
   const keys = { endpoint: aws, access_key: 'PLANTED', secret_key: 'PLANTED' };
   const jobsOf = (kind: string, ...all: object[]) =>
     all.map((each, index) => ({

@@ -44,7 +44,9 @@ async function addNode(api: ApiServer, name: string): Promise<void> {
 
 /** A pod with its controller, service, endpoints, slice and ingress. */
 async function addApplication(api: ApiServer, namespace: string, index: number): Promise<void> {
-  const [name, nodeName, ip] = [`app${index}`, `n${index % 3}`, ipOf(index)];
+  const name = `app${index}`;
+  const nodeName = `n${index % 3}`;
+  const ip = ipOf(index);
   const add = (group: string, plural: string, object: object) =>
     api.ask(`/${group}/namespaces/${namespace}/${plural}`, { metadata: tagged(name), ...object });
   const containers = [

@@ -12,7 +12,8 @@ test('when one member has discovered the new address of a target, the others lea
   const addresses = await Promise.all(
     [0, 1].map((index) => serve(t, (_, response) => response.writeHead(200, textType).end(`address ${index}\n`))),
   );
-  const [directory, ports] = [scratchFolder(), await freePorts(3)];
+  const directory = scratchFolder();
+  const ports = await freePorts(3);
   const configure = (member: number, address: number): string => {
     const file = join(directory, `n${member}.yml`);
     const group = { targets: [addresses[address]], labels: { instance: 'pod' } };

@@ -69,10 +69,8 @@ test('the job and the commands of the manual work', async (t) => {
 test('without --scrape=on, jobs and their mistakes are ignored', async (t) => {
   let requestsCount = 0;
   const address = await serve(t, (_, response) => response.end(String(requestsCount++)));
-  const [directory, config] = [
-    scratchFolder(),
-    configOf([jobOf('a', address), jobOf('b', address, { gce_sd_configs: [] })]),
-  ];
+  const directory = scratchFolder();
+  const config = configOf([jobOf('a', address), jobOf('b', address, { gce_sd_configs: [] })]);
   const node = await start(t, config, [], directory);
   await sleep(2500);
   assert.deepEqual(
@@ -143,7 +141,8 @@ test('hostile targets fail with a reason, within the memory of the node, and the
 test('log-ins: a token that rotates, OAuth 2, a certificate, a proxy; none follows a redirect to another server', async (t) => {
   const certificates = new TestCertificates();
   certificates.make('both', undefined, 'IP:127.0.0.1');
-  const [cert, key] = [certificates.read('both.crt'), certificates.read('both.key')];
+  const cert = certificates.read('both.crt');
+  const key = certificates.read('both.key');
   const secure = createServer({ cert, key, ca: cert, requestCert: true }, (_, response) =>
     response.writeHead(200, textType).end(),
   ).listen(0, '127.0.0.1');
@@ -239,7 +238,8 @@ test('tenants see only their own targets, nobody sees a secret, and a missing me
     ['--scrape=on', `--web-config-file=${join(directory, 'web.yml')}`],
     directory,
   );
-  const [shop, operator] = [new Client(url, 'shop'), new Client(url, 'operator')];
+  const shop = new Client(url, 'shop');
+  const operator = new Client(url, 'operator');
   await eventually(async () => assert.match((await shop.get('query', { query: 'kept' })).text, /of-shop/));
   assert.doesNotMatch((await operator.get('query', { query: 'kept' })).text, /of-/);
   for (const path of ['targets', 'targets/metadata', 'targets/explain', 'scrape_pools', 'status/jobs']) {
@@ -304,10 +304,8 @@ test('series continue those of a Prometheus, and what ends during a restart is m
     convert_classic_histograms_to_nhcb: true,
     external_labels: { site: 'a', __replica__: 'one' },
   };
-  const [directory, config] = [
-    scratchFolder(),
-    configOf([jobOf('a', address)], { global, timbala: { store_external_labels: true } }),
-  ];
+  const directory = scratchFolder();
+  const config = configOf([jobOf('a', address)], { global, timbala: { store_external_labels: true } });
   const first = await start(t, config, undefined, directory);
   await fetch(`${first.url}/api/v1/import/prometheus`, {
     method: 'POST',
@@ -326,7 +324,8 @@ test('targets that share a query after a restart each end their own series, what
   const groups = ['a', 'a|b', '(a)', 'a\\', '[::1]:80', '.*', '"\n', 'ä😀'].flatMap((instance) =>
     [{}, { zone: instance }, { 'my.zone': 'x' }].map((more) => ({ targets: [address], labels: { instance, ...more } })),
   );
-  const [directory, config] = [scratchFolder(), configOf([{ job_name: 'a', static_configs: groups }])];
+  const directory = scratchFolder();
+  const config = configOf([{ job_name: 'a', static_configs: groups }]);
   const first = await start(t, config, undefined, directory);
   await valuesAre(first.url, 'count(brief)', [groups.length]);
   await first.stop();

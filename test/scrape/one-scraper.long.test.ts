@@ -14,7 +14,8 @@ import { dataAt, eventually, scratchFolder, serve, textType } from './support.ts
 test('a job of one member is a problem, and another member leaves its own series to it', async (t) => {
   let status = 401;
   const address = await serve(t, (_, response) => response.writeHead(status, textType).end('timbala_ready 7\n'));
-  const [directory, ports] = [scratchFolder(), await freePorts(3)];
+  const directory = scratchFolder();
+  const ports = await freePorts(3);
   const job = { job_name: 'timbala', scrape_interval: '1s', static_configs: [{ targets: [address] }] };
   writeFileSync(join(directory, 'jobs.yml'), JSON.stringify({ scrape_configs: [job] }));
   const options = [['--scrape=on', `--config-file=${directory}/jobs.yml`], [`--http-advertise-addr=${address}`], []];
@@ -32,7 +33,8 @@ test('a job of one member is a problem, and another member leaves its own series
   );
   t.after(() => Promise.all(nodes.map((node) => node.kill())));
   await Promise.all(nodes.map((node) => node.spawn()));
-  const [scraper, other] = [present(nodes[0], 'a node'), present(nodes[1], 'a node')];
+  const scraper = present(nodes[0], 'a node');
+  const other = present(nodes[1], 'a node');
   const own = `{job="timbala",instance="${address}"}`;
   const holds = (query: string) =>
     eventually(async () => assert.equal((await valuesAt(other.url, query)).length, 1, query));

@@ -49,7 +49,8 @@ function linesOf(
     .map(({ labels, timeMs, text }) => `at ${timeMs}: ${labels} ${text}`);
   const hasOwnTimes = lines.some((line) => !line.includes(' exemplar '));
   let living = new Set<string>();
-  let [hasFailed, wasBroken] = [false, false];
+  let hasFailed = false;
+  let wasBroken = false;
   for (const [index, up] of ups.slice(0, answers.length).entries()) {
     const isBroken = up.text.startsWith('0') && answers[index]?.status === 200;
     hasFailed ||= up.text.startsWith('0') || answers[index]?.body.length === 0;
@@ -107,7 +108,8 @@ export async function compareScrapes(t: Ending, scripts: readonly TargetScript[]
   const waiting = [...scripts.entries()].filter(([, script]) => !compared?.has(script));
   const asked = scripts.map(() => ({ ours: [] as number[], theirs: [] as number[], headers: new Set<string>() }));
   const address = await serve(t, ({ url = '', headers }, response) => {
-    const [script, log] = [scripts[Number(url.slice(1))], asked[Number(url.slice(1))]];
+    const script = scripts[Number(url.slice(1))];
+    const log = asked[Number(url.slice(1))];
     assert.ok(script && log);
     const count = log[headers['user-agent']?.startsWith('Timbala') ? 'ours' : 'theirs'].push(Date.now());
     const { status, contentType, body } = script.answers[Math.min(count, script.answers.length) - 1] as ScriptedAnswer;

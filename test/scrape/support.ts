@@ -60,7 +60,8 @@ export async function eventually<Result>(check: () => Result | Promise<Result>):
 
 /** `ofNode`: sections that Prometheus would refuse. */
 export async function startBoth(t: Ending, settings: object, ofNode = {}) {
-  const [folder, config] = [scratchFolder(), JSON.stringify(settings, undefined, 1)];
+  const folder = scratchFolder();
+  const config = JSON.stringify(settings, undefined, 1);
   const usual = prometheus?.path ?? assert.fail(skipReason);
   const theirs = await startPrometheus({
     directory: join(folder, 'prometheus'),

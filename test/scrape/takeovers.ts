@@ -39,7 +39,8 @@ export async function runTakeovers(t: Ending, intervalMs: number, windowMs: numb
     extraArguments: [`--config-file=${file}`, '--scrape=on'],
   });
   t.after(() => cluster.kill());
-  const [first, victim] = [present(cluster.nodes[0], 'a node'), present(cluster.nodes[2], 'a node')];
+  const first = present(cluster.nodes[0], 'a node');
+  const victim = present(cluster.nodes[2], 'a node');
   const shares = await eventually(async () => {
     const { activeTargets } = await dataAt<TargetsPage>(first.url, 'targets');
     assert.equal(
@@ -76,7 +77,8 @@ export async function runTakeovers(t: Ending, intervalMs: number, windowMs: numb
     const { data } = await new PrometheusApi(first.url).query({ query: `scalar(${query})`, timeMs: endMs });
     return Number(data?.result[1]);
   };
-  const [range, slotsCount] = [`{job="fleet"}[${windowMs / 1000}s]`, windowMs / intervalMs];
+  const range = `{job="fleet"}[${windowMs / 1000}s]`;
+  const slotsCount = windowMs / intervalMs;
   const markers = (await storedPoints(first.url, startMs, endMs)).filter(({ text }) => text === 'stale');
   const found = {
     whole: await valueOf(

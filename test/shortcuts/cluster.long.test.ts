@@ -22,7 +22,8 @@ async function answerOf(url: string, query: string, timeMs: number): Promise<str
 }
 
 test('recorded results and queries of a cluster are those of a single node', async (t) => {
-  const [cluster, single] = [new TestCluster(await freePorts(3)), await startTestNode()];
+  const cluster = new TestCluster(await freePorts(3));
+  const single = await startTestNode();
   t.after(() => Promise.all([cluster.close(), single.node.close()]));
   await cluster.start();
   await cluster.ready();
@@ -33,7 +34,8 @@ test('recorded results and queries of a cluster are those of a single node', asy
     await Promise.all([write(url, series), write(single.url, series)]);
   };
   const compare = async (): Promise<void> => {
-    const [sinceMs, api] = [Date.now(), new PrometheusApi(url)];
+    const sinceMs = Date.now();
+    const api = new PrometheusApi(url);
     let timeMs = 0;
     await until(async () => {
       const [progress] = await api.raw('timbala_rule_group_slot[1m]', Date.now());

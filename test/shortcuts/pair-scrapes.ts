@@ -15,10 +15,8 @@ export interface Copy {
 /** The first server's first. Many series have only usual servers, because those are what the shortcut is for. */
 export function copiesOf(random: SeededRandom, startMs: number): Copy[] {
   const usualMs = pick(random, [...intervalsMs.slice(1, 4), pick(random, intervalsMs)]);
-  const [bornMs, endedMs] = [
-    random.below(4) === 0 ? random.below(scrapedMs / 2) : 0,
-    scrapedMs / 2 + random.below(2 * scrapedMs),
-  ];
+  const bornMs = random.below(4) === 0 ? random.below(scrapedMs / 2) : 0;
+  const endedMs = scrapedMs / 2 + random.below(2 * scrapedMs);
   return Array.from({ length: pick(random, [1, 2, 2, 2, 3]) }, (_, server) => {
     const intervalMs = random.below(4) === 0 ? pick(random, intervalsMs) : usualMs;
     const jitterMs = pick(random, [0, 0, 50, Math.floor(intervalMs / 2)]);

@@ -26,7 +26,8 @@ const queries = [
 
 async function compare(url: string, releaseUrl: string, startMs: number): Promise<void> {
   const random = testRandom(2);
-  const [ours, theirs] = [new PrometheusApi(url), new PrometheusApi(releaseUrl)];
+  const ours = new PrometheusApi(url);
+  const theirs = new PrometheusApi(releaseUrl);
   const expectSame = async (path: string, form: Readonly<Record<string, string>>): Promise<void> => {
     const [answer, expected] = await Promise.all([ours.call(path, form), theirs.call(path, form)]);
     assert.ok(expected.data, expected.error);

@@ -14,7 +14,8 @@ const always = { startMs: -Infinity, endMs: Infinity };
 const seriesOf = ({ timestampsMs, values }: Copy): SelectedSeries => ({
   labels: Labels.empty,
   read(into, { startMs, endMs }: TimeRange = always) {
-    const [first, end] = [lowerBound(timestampsMs, startMs), lowerBound(timestampsMs, endMs + 1)];
+    const first = lowerBound(timestampsMs, startMs);
+    const end = lowerBound(timestampsMs, endMs + 1);
     into.clear();
     into.reserve(end - first);
     into.timestampsMs.set(timestampsMs.subarray(first, end));
@@ -31,7 +32,8 @@ const bitsOf = ({ count, timestampsMs, valueHalves }: SampleBuffer) => [
 test('one look at the copies decides as reading all of them does', () => {
   const random = testRandom();
   const reader = new CopiesReader();
-  const [united, alone] = [new SampleBuffer(), new SampleBuffer()];
+  const united = new SampleBuffer();
+  const alone = new SampleBuffer();
   const counts = { first: 0, several: 0, unknown: 0 };
   for (let number = 0; number < 4000; number++) {
     const copies = copiesOf(random, 0).map(seriesOf);

@@ -52,7 +52,8 @@ test('a wrong state, nonce, verifier or issuer fails, and so does a denial or a 
 });
 
 test('a code works once, and only in the browser that asked for it', async () => {
-  const [browser, thief] = [new Browser(), new Browser()];
+  const browser = new Browser();
+  const thief = new Browser();
   const callback = await browser.untilCallback();
   await thief.assertFails(callback, /^401 .*no login with this state/);
   const ownState = (await thief.untilCallback()).searchParams.get('state') ?? '';
@@ -87,7 +88,8 @@ test('an ID token with a foreign signature, audience or issuer fails, and so doe
 });
 
 test('an attempt ends after ten minutes, and a login after eight hours', async (t) => {
-  const [browser, slow] = [await loggedIn(), new Browser()];
+  const browser = await loggedIn();
+  const slow = new Browser();
   const callback = await slow.untilCallback();
   const { nowMs } = SystemClock.prototype;
   let aheadMs = 10 * minuteMs;
@@ -102,7 +104,8 @@ test('an attempt ends after ten minutes, and a login after eight hours', async (
 });
 
 test('a cookie that was changed, or is of another kind, is no login', async () => {
-  const [browser, admin] = [await loggedIn(), await loggedIn('platform')];
+  const browser = await loggedIn();
+  const admin = await loggedIn('platform');
   const [own, other] = [browser, admin].map(({ cookies, sessionName = '' }) => cookies.get(sessionName)?.split('.'));
   await browser.untilCallback();
   const [, attempt = ''] = [...browser.cookies].find(([name]) => name.startsWith('timbala-attempt')) ?? assert.fail();
@@ -208,7 +211,8 @@ test('a wrong secret, an outage and overload each show their reason', async (t) 
   await provider.resume();
   const browsers = Array.from({ length: 16 }, () => new Browser());
   const callbacks = await Promise.all(browsers.map((browser) => browser.untilCallback()));
-  const [held, { issuedCount }] = [Promise.withResolvers<void>(), provider];
+  const held = Promise.withResolvers<void>();
+  const { issuedCount } = provider;
   let ended: Promise<Response>[] = [];
   t.after(() => (provider.onTokens = undefined));
   await fails(/^503 LOG_IN_BUSY/, () => {

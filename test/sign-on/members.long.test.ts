@@ -75,7 +75,8 @@ async function bytesOf(user: string, question: Question): Promise<number> {
   const sent = /^timbala_peer_bytes_sent_total\{.*"read"/;
   let leastBytes = Infinity;
   for (let count = 0; count < 8; count++) {
-    const [earlier] = [await counterOf(sent), await answerOf(asked, user, question)];
+    const earlier = await counterOf(sent);
+    await answerOf(asked, user, question);
     leastBytes = Math.min(leastBytes, (await counterOf(sent)) - earlier);
   }
   return leastBytes;
@@ -85,8 +86,10 @@ test('every answer is that of a node with only the permitted series', () =>
   oracles.assertAlike(urls, [panel(), ...questions]));
 
 test('owners aggregate for restricted users, so their queries move no more bytes than others', async (t) => {
-  const [one, typed] = [await bytesOf('shop', panel()), await bytesOf('root', panel('namespace="shop"'))];
-  const [several, unrestricted] = [await bytesOf('overlapping', panel()), await bytesOf('root', panel())];
+  const one = await bytesOf('shop', panel());
+  const typed = await bytesOf('root', panel('namespace="shop"'));
+  const several = await bytesOf('overlapping', panel());
+  const unrestricted = await bytesOf('root', panel());
   const samples = await bytesOf('shop', api('query', { query: 'busy_total[27m]', time: endMs / 1000 }));
   t.diagnostic(JSON.stringify({ one, typed, several, unrestricted, samples }));
   assert.ok(one < samples / 5, `${one} bytes, and ${samples} as samples`);
@@ -110,10 +113,8 @@ test('hidden series change neither what Explain tells a user with two selectors,
     async () => (await readsOf('one-server', 'busy_total')) === (await readsOf('one-server', 'idle_total')),
     'they do not count for this user',
   );
-  const [hidden, absent] = [
-    await bytesOf('one-server', ofMetric('busy_total')),
-    await bytesOf('one-server', ofMetric('idle_total')),
-  ];
+  const hidden = await bytesOf('one-server', ofMetric('busy_total'));
+  const absent = await bytesOf('one-server', ofMetric('idle_total'));
   assert.ok(hidden <= 1.1 * absent, `${hidden} bytes, and ${absent} for a metric that nobody has`);
 });
 

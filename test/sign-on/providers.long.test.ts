@@ -88,7 +88,8 @@ test("UserInfo's flag vouches only for its own email address, and its omitted gr
 
 test('the secret goes as the discovery document says, and then as the client is registered', async () => {
   const discovery = (await (await fetch(`${provider.issuer}/.well-known/openid-configuration`)).json()) as object;
-  const [basic, post] = ['client_secret_basic', 'client_secret_post'];
+  const basic = 'client_secret_basic';
+  const post = 'client_secret_post';
   const cases = [
     { offered: [basic], registered: basic, tried: [basic, basic] },
     { offered: [post], registered: post, tried: [post, post] },

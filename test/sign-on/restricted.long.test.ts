@@ -23,7 +23,8 @@ import {
 } from './teams.ts';
 
 const given = { ...replicaOption, 'web-config-file': new Scratch().write('web.yml', webConfig) };
-const [single, oracles] = [await startTestNode(undefined, given), new Oracles()];
+const single = await startTestNode(undefined, given);
+const oracles = new Oracles();
 
 before(async () => {
   await Promise.all([oracles.start(), single.node.ready]);
@@ -88,7 +89,8 @@ test('a user learns their selectors, and no parameter or header widens them', as
 });
 
 test('it catches a merged list that inherits the facts of another', async (t) => {
-  const [{ select }, { select: selectStored }] = [KindsQueryable.prototype, ReadSession.prototype];
+  const { select } = KindsQueryable.prototype;
+  const { select: selectStored } = ReadSession.prototype;
   let stored: Awaited<ReturnType<typeof selectStored>> = [];
   t.mock.method(
     ReadSession.prototype,

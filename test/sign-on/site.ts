@@ -6,7 +6,8 @@ import { Scratch } from '../rules/support.ts';
 import { freeAddress } from '../support/ports.ts';
 import { clientSecret, TestProvider } from './provider.ts';
 
-const [scratch, address] = [new Scratch(), await freeAddress()];
+const scratch = new Scratch();
+const address = await freeAddress();
 export const site = `http://${address}/metrics-store/`;
 export const provider = await TestProvider.start(`${site}oidc-callback`);
 export const login = { client_id: 'browser', client_secret: clientSecret };

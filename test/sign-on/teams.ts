@@ -103,7 +103,8 @@ function seriesAt(offset: number, recentMs: number): SymbolizedSeries[] {
     metadata: { type, help: `Of ${labels['__name__']}.`, unit: '' },
   });
   const ofEachTeam = Array.from({ length: 12 }, (_, index) => {
-    const [team, instance] = [teamOf(index), `host-${index}`];
+    const team = teamOf(index);
+    const instance = `host-${index}`;
     return [
       constant({ __name__: 'm_recent', instance, ...team }, 2),
       constant({ __name__: `m_only_${index}_total`, [`label_${index}`]: 'x', ...team }, 1),

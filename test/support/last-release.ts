@@ -47,7 +47,8 @@ export const fileOfRelease = (version: ReleaseVersion, path: string): string =>
 /** A release does not know KERNEL_CACHE, but takes kernels that are newer than its sources. */
 function buildKernels(version: ReleaseVersion, directory: string, node: string): void {
   const cache = process.env['KERNEL_CACHE'];
-  const [cached, built] = [cache && join(cache, `release-${version}`), join(directory, 'build', 'kernels')];
+  const cached = cache && join(cache, `release-${version}`);
+  const built = join(directory, 'build', 'kernels');
   if (cached && existsSync(cached)) cpSync(cached, built, { recursive: true });
   run(node, ['scripts/build-kernels.mjs'], directory);
   if (!cached || existsSync(cached)) return;

@@ -11,7 +11,9 @@ const cpuMsMax = 1000;
 export function mutated(valid: Uint8Array, random: SeededRandom): Uint8Array<ArrayBuffer> {
   const bytes = [...valid];
   for (let count = 1 + random.below(3); count > 0; count--) {
-    const [at, from, length] = [random.below(bytes.length + 1), random.below(bytes.length + 1), 1 + random.below(9)];
+    const at = random.below(bytes.length + 1);
+    const from = random.below(bytes.length + 1);
+    const length = 1 + random.below(9);
     const edits = [
       () => bytes.splice(at, 1, (bytes[at] ?? 0) ^ (1 << random.below(8))),
       () => bytes.splice(at, 1, random.below(256)),
@@ -41,7 +43,8 @@ export async function assertSurvivesMutations(
   for (let count = casesCount(3000, 100_000); count > 0; count--) {
     const index = random.below(valid.length);
     const bytes = mutated(present(valid[index], 'an input'), random);
-    const [shown, before] = [Buffer.from(bytes).toString('hex').slice(0, 2000), process.threadCpuUsage()];
+    const shown = Buffer.from(bytes).toString('hex').slice(0, 2000);
+    const before = process.threadCpuUsage();
     try {
       await read(bytes, index);
       counts.read++;

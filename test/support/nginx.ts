@@ -18,7 +18,8 @@ const documented = (start: string): string =>
     pages.flatMap(({ text }) => blocksOf(text, 'nginx')).find((block) => block.startsWith(start)),
     'a block for nginx',
   );
-export const [documentedLocation, documentedUpstream] = [documented('location'), documented('upstream timbala {')];
+export const documentedLocation = documented('location');
+export const documentedUpstream = documented('upstream timbala {');
 
 /** `lines`: those of its server, in which the port 9080 stands for `upstreamPort`. */
 export const startNginx = (directory: string, lines: string, upstreamPort: number): Promise<ServerProcess> =>
@@ -34,7 +35,8 @@ export const startBalancer = (directory: string, lines: string, ports: readonly 
 
 async function start(directory: string, lines: string, prefix: string): Promise<ServerProcess> {
   const port = await freePort();
-  const [log, config] = [join(directory, `${port}.log`), join(directory, `${port}.conf`)];
+  const log = join(directory, `${port}.log`);
+  const config = join(directory, `${port}.conf`);
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
     (kind) => `${kind}_temp_path ${join(directory, kind)};`,
   );

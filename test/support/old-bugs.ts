@@ -23,7 +23,8 @@ export function scenariosWith<BugName extends string>(bugs: Readonly<Record<BugN
   }
   registerHooks({
     load(url, context, next) {
-      const [loaded, source] = [next(url, context), sources.get(url)];
+      const loaded = next(url, context);
+      const source = sources.get(url);
       return source === undefined ? loaded : { ...loaded, source };
     },
   });

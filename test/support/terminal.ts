@@ -5,7 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Replacements } from './documented-commands.ts';
 
 const blockTimeoutMs = 300_000;
-const [endMark, failureMark] = ['-- the block has ended --', '-- a command has failed --'];
+const endMark = '-- the block has ended --';
+const failureMark = '-- a command has failed --';
 
 export class Terminal {
   readonly #bash;

@@ -58,7 +58,8 @@ function writerOf(disk: NodeDisk, path: string, { startMs, endMs }: Window, kern
 
 /** Writes one part for each window of 32 days into a data directory. The series are `history_METRIC{instance="host-TARGET"}`. */
 export function writeHistory(directory: string, shape: HistoryShape): PartSummary[] {
-  const [disk, kernel] = [new NodeDisk(directory), new PagesKernel(loadTestModule('pages'))];
+  const disk = new NodeDisk(directory);
+  const kernel = new PagesKernel(loadTestModule('pages'));
   const count = ((shape.daysCount ?? 32) * dayMs) / shape.intervalMs;
   const samples = Object.assign(new SampleBuffer(count), { count });
   return historyPaths(shape).map((path, age) => {

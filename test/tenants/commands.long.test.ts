@@ -31,7 +31,8 @@ test('commands act for one tenant', async (t) => {
   file('shop.yml', 'groups: [{name: g, rules: [{record: "orders:sum", expr: sum(orders_total)}]}]');
   await shell.run(command('timbala import orders.om --tenant'), {}, addressOf(first, 'proxy'));
   await shell.run(command('timbala rules sync shop.yml --tenant'), {}, addressOf(first, 'both'));
-  const [other, rules] = [scratch.write('other.om', history(9)), join(shell.directory, 'shop.yml')];
+  const other = scratch.write('other.om', history(9));
+  const rules = join(shell.directory, 'shop.yml');
   await timbala(['import', other], 0, addressOf(first, 'search'));
   assert.match(await timbala(['rules', 'sync', rules], 0, addressOf(first, 'search')), /added {2}rules\/search\//);
   const refusals: [string[], CallerName, RegExp][] = [

@@ -29,7 +29,8 @@ const numbered = (prefix: string, length: number): string[] =>
 const periods = { daily: 1, weekly: 7, monthly: 31 };
 /** The same for reads of the whole job of this name. */
 const broadPeriods = { federated: 1, exported: 7 };
-const [asked, unneeded] = [numbered('asked', 60), numbered('unneeded', 10)];
+const asked = numbered('asked', 60);
+const unneeded = numbered('unneeded', 10);
 const needed = [...Object.keys(periods), 'errors'];
 
 const waysToRead: readonly ((client: Client, metric: string) => Promise<Answer>)[] = [

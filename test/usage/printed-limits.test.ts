@@ -25,7 +25,8 @@ function pasted(text: string, tenants: readonly string[], areTenantsOn: boolean)
 }
 
 test('the rule is added to the limits in force, and changes nothing else', () => {
-  const [before, rule] = [parseLimits(inForce, 'before'), [['__name__', '=~', 'debug']]];
+  const before = parseLimits(inForce, 'before');
+  const rule = [['__name__', '=~', 'debug']];
   const text = pasted(inForce, ['default'], false);
   assert.deepEqual(parseLimits(text, 'after'), { ...before, drop: [...before.drop, rule] });
   assert.equal(pasted(text, ['default'], false), text);

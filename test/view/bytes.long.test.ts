@@ -122,7 +122,8 @@ async function bytesFor(query: string, triesLeft = 5): Promise<number> {
   const range = { query, start: fromMs / 1000, end: (fromMs + 2 * hourMs) / 1000, step: `${minuteMs / 2}ms` };
   const numbers = async (url: string): Promise<unknown> =>
     JSON.parse(JSON.stringify(await ask(url, 'query_range', range)), (_, text) => Number(text) || text);
-  const [beforeBytes, troublesBefore] = [await readBytes(), await troublesCount()];
+  const beforeBytes = await readBytes();
+  const troublesBefore = await troublesCount();
   const found = await numbers(cluster.at(0).url);
   const bytes = (await readBytes()) - beforeBytes;
   assert.match(JSON.stringify(found), /"(?:values|histograms)"/);
@@ -151,7 +152,8 @@ test("sums over the Operator's pods and shards are made by the owners", async ()
 });
 
 test('only the series with gaps are read as samples', async (t) => {
-  const [some, all] = [await bytesFor('sum(rate(gaps_total[5m]))'), await bytesFor(asSamples('rate(gaps_total[5m])'))];
+  const some = await bytesFor('sum(rate(gaps_total[5m]))');
+  const all = await bytesFor(asSamples('rate(gaps_total[5m])'));
   t.diagnostic(`with gaps ${some} bytes, all as samples ${all}`);
   assert.ok(some < all / 3);
 });
@@ -181,7 +183,8 @@ test('with a node away, the answers are the same', async () => {
 test('without all owners of some series, a sum fails unless a partial one is asked for', async () => {
   await Promise.all([2, 3].map((index) => cluster.at(index).node.close()));
   const query = `${cluster.at(0).url}/api/v1/query?query=sum(plain_total)&time=${(fromMs + hourMs) / 1000}`;
-  const [refused, partial] = [await fetch(query), await fetch(`${query}&partial_response=true`)];
+  const refused = await fetch(query);
+  const partial = await fetch(`${query}&partial_response=true`);
   assert.match(`${refused.status} ${await refused.text()}`, /^503 .*READ_INCOMPLETE/);
   assert.match(`${partial.status} ${await partial.text()}`, /^200 .*"warnings"/);
 });

@@ -103,7 +103,8 @@ export function useLoaded<Value>(
     const freshMs = refreshMs === undefined ? undefined : refreshMs + lateMaxMs;
     let timer: number | undefined;
     let tookBeforeMs = 0;
-    let [isDue, hasValue] = [false, false];
+    let isDue = false;
+    let hasValue = false;
     const run = async (): Promise<void> => {
       isDue = false;
       setState(({ value, error }) => ({ value, error, isLoading: true }));

@@ -3,7 +3,9 @@ import { test } from 'node:test';
 import { exactSpan, roughSpan } from './spans.ts';
 
 test('stretches of time are said in the largest unit of which there are two', () => {
-  const [second, hour, day] = [1_000, 3_600_000, 86_400_000];
+  const second = 1_000;
+  const hour = 3_600_000;
+  const day = 86_400_000;
   const spans: [number, string][] = [
     [-5, '0 seconds'],
     [second, '1 second'],

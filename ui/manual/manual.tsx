@@ -67,7 +67,8 @@ function Search({ place }: { readonly place: Element }) {
   const all = isOpen && value ? findSections(value, search) : [];
   const found = all.slice(0, shownMax);
   const press = (event: KeyboardEvent): void => {
-    const [section, move] = [found[chosen], { ArrowDown: 1, ArrowUp: -1 }[event.key]];
+    const section = found[chosen];
+    const move = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     if (!section) return;
     if (move !== undefined) {
       event.preventDefault();

@@ -16,7 +16,8 @@ export interface Filters<State extends string> {
 
 /** `stateName`: the parameter that has the state. */
 export function useFilters<State extends string>(stateName: string, states: readonly State[]): Filters<State> {
-  const [parameters, change] = [useAddress(), useAddressChange()];
+  const parameters = useAddress();
+  const change = useAddressChange();
   const setter = (name: string) => (value: string) => change({ [name]: value }, { replace: true });
   return {
     search: parameters.get('search') ?? '',

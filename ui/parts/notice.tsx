@@ -86,7 +86,8 @@ function useFirstWarnings(place: RefObject<Element | null>, warnings: readonly s
       placed.value = new Map([...placed.peek()].filter(([other]) => other !== element));
     };
   }, [own.join('\n')]);
-  const [all, element] = [placed.value, place.current];
+  const all = placed.value;
+  const element = place.current;
   if (!element || !all.has(element)) return warnings;
   const earlier = [...all].filter(
     ([other]) => other.compareDocumentPosition(element) & Node.DOCUMENT_POSITION_FOLLOWING,

@@ -129,7 +129,8 @@ export function TablePlace({ hasExtras, place, children }: TablePlaceProps) {
 }
 
 function useFilterInAddress(label: string): KeptText {
-  const [address, change] = [useAddress(), useAddressChange()];
+  const address = useAddress();
+  const change = useAddressChange();
   const name = `filter.${label.toLowerCase().replace(/\W+/g, '-')}`;
   return [address.get(name) ?? '', (text) => change({ [name]: text }, { replace: true })];
 }

@@ -180,7 +180,8 @@ function failureOf(error: unknown, sender: string): ApiError {
     const cause = error.error === 'invalid_grant' ? '; the code may have been used already, or have expired' : '';
     return loginRefusal(`${sender} says ${saidIn(error)}${cause}`);
   }
-  const [status, { cause }] = [statusIn(error), error as Error];
+  const status = statusIn(error);
+  const { cause } = error as Error;
   if (status !== undefined) return loginRefusal(`${sender} responds with HTTP status ${status}`);
   if (cause instanceof Error) return failureOf(cause, sender);
   return loginRefusal(`the response of ${sender} is invalid: ${errorMessage(error)}`);

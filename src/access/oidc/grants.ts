@@ -68,7 +68,9 @@ export class Grants {
   accountOf(subject: string, claims: UserClaims): Account {
     const outcomes = this.#grants.map((grant) => outcomeOf(grant, claims));
     const positions = [...outcomes.keys()].filter((position) => outcomes[position] === 'holds');
-    const [user, doubtAt, [first]] = [JSON.stringify(nameOf(subject)), outcomes.indexOf('doubt'), positions];
+    const user = JSON.stringify(nameOf(subject));
+    const doubtAt = outcomes.indexOf('doubt');
+    const [first] = positions;
     if (first === undefined)
       throw refusal(
         `GRANT_MISSING: no grant matches ${user}, with ${shownClaims(this.#grants, claims)}; ask an operator for one`,

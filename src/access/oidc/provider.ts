@@ -82,7 +82,8 @@ export class Provider {
   }
 
   async #tryFetch(): Promise<boolean> {
-    const [{ log }, { issuer, failure: before }] = [this.#ports, this];
+    const { log } = this.#ports;
+    const { issuer, failure: before } = this;
     const isNews = this.facts === undefined || before !== undefined;
     try {
       this.facts = await this.#fetchFacts();
@@ -141,7 +142,8 @@ export class Provider {
       late.abort(new Error('no complete response within five seconds')),
     );
     const pieces: Uint8Array[] = [];
-    let [head, sizeBytes] = [{ status: 0, headers: {} }, 0];
+    let head = { status: 0, headers: {} };
+    let sizeBytes = 0;
     try {
       await client.get(
         new URL(url),

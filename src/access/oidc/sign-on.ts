@@ -79,7 +79,8 @@ export class SignOn {
 
   /** Takes up the current file. The keys of a provider outlive a reload, because it may be away. */
   follow(): InEffect | undefined {
-    const [settings, before] = [this.#settings(), this.#inEffect];
+    const settings = this.#settings();
+    const before = this.#inEffect;
     if (settings === before?.settings) return before;
     this.#loginFailure = undefined;
     const kept = before?.provider.issuer === settings?.issuer ? before?.provider : void before?.provider.close();
@@ -120,7 +121,8 @@ export class SignOn {
 
   /** Why the provider can't be used now. Undefined if nothing is known against it. */
   get failure(): string | undefined {
-    const [provider, ofLogin] = [this.follow()?.provider, this.#loginFailure];
+    const provider = this.follow()?.provider;
+    const ofLogin = this.#loginFailure;
     if (provider?.failure !== undefined) return `the provider's keys can't be fetched: ${provider.failure}`;
     return ofLogin && this.#ports.clock.monotonicMs() < ofLogin.endMs
       ? `the last login got ${ofLogin.reason}`
@@ -145,7 +147,8 @@ export class SignOn {
   /** `request` is that of the callback. Throws ApiError. */
   async end(request: HttpRequest, callback: Callback): Promise<EndedLogin> {
     const { loginRefusal, RefusalOfNode } = await import('./code-flow.ts');
-    const [flow, { clock, log }] = [this.#flowTo(callback), this.#ports];
+    const flow = this.#flowTo(callback);
+    const { clock, log } = this.#ports;
     const state = new URLSearchParams(request.queryText).get('state') ?? '';
     const written = cookiesOf(request, attemptCookie(state))[0]?.value;
     const attempt = this.#attempts.read(written, `${state} ${contextOf(flow)}`);

@@ -48,7 +48,8 @@ async function open(t: TestContext, grants: readonly object[] = usualGrants, fai
     response.end({ page: '<html>', flood: body + ' '.repeat(mib) }[provider.failure] ?? body);
   });
   const issuer: string = `http://${address}`;
-  const [clock, log] = [new SimClock(startSeconds * secondMs), new TestLog()];
+  const clock = new SimClock(startSeconds * secondMs);
+  const log = new TestLog();
   const configOf = (given: readonly object[], more: object = {}) => {
     const tokens = [{ name: 'static', sha256: hashes.plain('a.static.token'), roles: ['admin'] }];
     return parseWebConfig(
@@ -298,7 +299,8 @@ test("Grafana's X-ID-Token alone decides", async (t) => {
 
 test('a cached token ends at its expiry, at a reload, and with its key', async (t) => {
   const { sign, outcomeOf, reload, provider, clock } = await open(t);
-  const [short, long] = [await sign({ exp: startSeconds + 10 }), await sign()];
+  const short = await sign({ exp: startSeconds + 10 });
+  const long = await sign();
   for (const token of [short, long]) assert.equal(await outcomeOf(token), carol);
   await clock.advance(71 * secondMs);
   assert.match(await outcomeOf(short), /has expired/);

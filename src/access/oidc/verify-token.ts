@@ -60,9 +60,11 @@ export async function verifyToken(
 function checkForm(token: string, issuer: string): JWTPayload {
   if (token.length > tokenLengthMax)
     throw refusal('the token has more than 32 KiB; let the provider put fewer claims into it');
-  let [header, claims]: [{ typ?: unknown; alg?: unknown }, JWTPayload] = [{}, {}];
+  let header: { typ?: unknown; alg?: unknown } = {};
+  let claims: JWTPayload = {};
   try {
-    [header, claims] = [decodeProtectedHeader(token), decodeJwt(token)];
+    header = decodeProtectedHeader(token);
+    claims = decodeJwt(token);
   } catch {
     throw refusal('the token is not a JWT');
   }

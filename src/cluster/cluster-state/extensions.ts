@@ -50,7 +50,8 @@ export function encodeExtensions(fields: Extensions, bytesMin = 0): Uint8Array<A
 export function mergeExtensions(a: Uint8Array, b: Uint8Array): Uint8Array {
   const order = compareBytes(a, b);
   if (order === 0) return a;
-  const [mine, theirs] = [tryDecodeExtensions(a), tryDecodeExtensions(b)];
+  const mine = tryDecodeExtensions(a);
+  const theirs = tryDecodeExtensions(b);
   // Not even a later version can read it, but all nodes must still choose the same one.
   if (!mine || !theirs) return a.length !== b.length ? (a.length > b.length ? a : b) : order > 0 ? a : b;
   const merged = new Map(mine);

@@ -13,7 +13,8 @@ function reportOf({ state }: TestOwner): MemberReport {
 
 test('each member reports, or counts as away or starting', async () => {
   const owners = await TestOwners.start(['a', 'c', 'd', 'e']);
-  const [a, c] = [owners.get('a'), owners.get('c')];
+  const a = owners.get('a');
+  const c = owners.get('c');
   void new Reports(c.state, c.context.exchange, deadlineMs, () => reportOf(c));
   a.onRequest = (_topic, to, pass) => {
     if (to === 'd') throw new TimbalaError('PEER_UNREACHABLE', 'connect ECONNREFUSED');

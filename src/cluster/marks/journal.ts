@@ -13,7 +13,9 @@ export class ChangeJournal {
   /** `shape` is that after the change, and ascends. Without a partition, anything may have changed. */
   note(shape: number, partition: number | undefined): void {
     if (partition === undefined || shape < this.#sinceShape) {
-      [this.#sinceShape, this.#shapes, this.#partitions] = [shape, [], []];
+      this.#sinceShape = shape;
+      this.#shapes = [];
+      this.#partitions = [];
       return;
     }
     this.#shapes.push(shape);

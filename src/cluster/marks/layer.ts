@@ -118,7 +118,8 @@ export class MarkLayer {
    */
   renew(cells: ArrayLike<number>, from: number, firstOfWindow: number, version: number): number {
     const { lists, versions } = this;
-    const [cellsCount, slotsCount] = [cells.length, lists.length];
+    const cellsCount = cells.length;
+    const slotsCount = lists.length;
     for (let i = from; i < cellsCount; i++) {
       const partition = (cells[i] as number) - firstOfWindow;
       if (partition < 0 || partition >= slotsCount || lists[partition | 0] !== nobodyListed) return i;

@@ -61,7 +61,8 @@ test('a node that is told only changes knows the same as one that asks for the f
   let changesCount = 0;
   await fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (history) => {
-      const [table, numbers] = [new MarksTable(), new OwnerLists()];
+      const table = new MarksTable();
+      const numbers = new OwnerLists();
       const known = new Map<number | undefined, ToldLayer>();
       const hear = (layer: ToldLayer): ToldLayer => {
         const last = known.get(layer.windowStartMs);

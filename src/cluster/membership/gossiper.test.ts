@@ -63,7 +63,8 @@ function pushPullOfUserState(userStateBytes: number): Uint8Array {
 suite('the gossip driver', () => {
   test('joins through several addresses, and returns how many of them answered', async () => {
     const bench = new Bench();
-    const [a, b] = [await bench.start('a', '1.0.0.1'), await bench.start('b', '1.0.0.2')];
+    const a = await bench.start('a', '1.0.0.1');
+    const b = await bench.start('b', '1.0.0.2');
     const seeds = ['1.0.0.1', '1.0.0.2', '1.0.0.3'].map((host) => ({ host, port }));
     const joined = b.join(seeds);
     await bench.run(11_000);
@@ -117,7 +118,8 @@ suite('the gossip driver', () => {
       ...bench.network.at('1.0.0.1'),
       resolve: async (host) => resolved.get(host) ?? Promise.reject(new Error(`${host} is not known`)),
     };
-    const [a, b] = [await bench.start('a', '1.0.0.1', {}, network), await bench.start('b', '1.0.0.2')];
+    const a = await bench.start('a', '1.0.0.1', {}, network);
+    const b = await bench.start('b', '1.0.0.2');
     const joined = a.join([{ host: 'timbala.example', port }]);
     await bench.run(10_000);
     assert.equal(await joined, 0);
@@ -140,10 +142,8 @@ suite('the gossip driver', () => {
 
   test('binds TCP and UDP to the same port if the system chooses it', async () => {
     const bench = new Bench();
-    const [a, b] = [
-      await bench.start('a', '1.0.0.1', { bind: { host: '1.0.0.1', port: 0 } }),
-      await bench.start('b', '1.0.0.2'),
-    ];
+    const a = await bench.start('a', '1.0.0.1', { bind: { host: '1.0.0.1', port: 0 } });
+    const b = await bench.start('b', '1.0.0.2');
     const joined = b.join([a.advertised]);
     await bench.run(20_000);
     assert.equal(await joined, 1);
@@ -153,7 +153,8 @@ suite('the gossip driver', () => {
 
   test('drops random bytes in packets and streams, and continues', async () => {
     const bench = new Bench();
-    const [a, b] = [await bench.start('a', '1.0.0.1'), await bench.start('b', '1.0.0.2')];
+    const a = await bench.start('a', '1.0.0.1');
+    const b = await bench.start('b', '1.0.0.2');
     void b.join([a.advertised]);
     await bench.run(1_000);
     const random = testRandom(5);
@@ -205,7 +206,8 @@ suite('the gossip driver', () => {
   test('has left when the other nodes have been told, or after the timeout', async () => {
     for (const isHeard of [true, false]) {
       const bench = new Bench();
-      const [a, b] = [await bench.start('a', '1.0.0.1'), await bench.start('b', '1.0.0.2')];
+      const a = await bench.start('a', '1.0.0.1');
+      const b = await bench.start('b', '1.0.0.2');
       void b.join([a.advertised]);
       await bench.run(1_000);
       if (!isHeard) bench.network.split(['1.0.0.1'], ['1.0.0.2']);

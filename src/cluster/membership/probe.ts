@@ -80,7 +80,8 @@ function startRound({ state, nowMs, random }: Turn): void {
   });
   for (let i = state.order.length - 1; i > 0; i--) {
     const j = Math.floor(random.float() * (i + 1));
-    const [a, b] = [state.order[i], state.order[j]];
+    const a = state.order[i];
+    const b = state.order[j];
     if (a && b) [state.order[i], state.order[j]] = [b, a];
   }
   state.probeIndex = 0;

@@ -33,7 +33,8 @@ suite('missed news', () => {
     const order = fc.shuffledSubarray(['a', 'b', 'c', 'd'], { minLength: 4 });
     await fc.assert(
       fc.property(order, order, fc.constantFrom('a', 'b', 'c', 'd'), (first, second, name) => {
-        const [one, other] = [new Bench(first.join('')), new Bench(second.join(''))];
+        const one = new Bench(first.join(''));
+        const other = new Bench(second.join(''));
         assert.equal(memberSummary(one.state), memberSummary(other.state));
         // A suspected member may be alive, so it still counts.
         one.hear({ kind: 'suspect', node: name, incarnation: 1, from: 'self' });

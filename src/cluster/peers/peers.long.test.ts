@@ -209,7 +209,8 @@ suite('series dictionaries', () => {
 
   test('begin a new edition while definitions for the previous one are encoded', async () => {
     const { world, a, b } = await pair();
-    const [receiverGate, senderGate] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const receiverGate = Promise.withResolvers<void>();
+    const senderGate = Promise.withResolvers<void>();
     await settled(world, a.peers.request('b', write(a, 'up'), secondMs));
     b.peers.onRequest = async (_from, frame) => {
       await receiverGate.promise;

@@ -69,7 +69,8 @@ test('whatever changes, a memory gives what a new one gives, and leaves earlier 
 });
 
 test('a changed mark costs its partition, and an avoided member those that it owns, for samples and for aggregations', () => {
-  const [samples, pushDowns] = [new PlanMemory(), new PushDownPlans()];
+  const samples = new PlanMemory();
+  const pushDowns = new PushDownPlans();
   for (const plan of [
     (input: PlanInput) => planRead(input, samples),
     (input: PlanInput) => pushDowns.planWholeRange(input),

@@ -14,7 +14,8 @@ const usualMs = 30;
 
 async function clusterOf(t: TestContext, nodesCount: number, plant: Plant = {}) {
   /** By member: how long all its answers take, and how long its storage takes for a read. */
-  const [answersMs, storageMs] = [new Map<NodeName, number>(), new Map<NodeName, number | 'fails'>()];
+  const answersMs = new Map<NodeName, number>();
+  const storageMs = new Map<NodeName, number | 'fails'>();
   const links = (inner: PeerLinks): PeerLinks =>
     Object.assign(Object.create(inner) as PeerLinks, {
       request: async (...[to, ...rest]: Parameters<PeerLinks['request']>) => {

@@ -6,13 +6,15 @@ import { decisions } from '../decisions.ts';
 import { ReceivedBitmaps, SentBitmaps } from './named-bitmaps.ts';
 
 test('a bitmap goes to each member once, an equal one by its name, and a few partitions as a list', () => {
-  const [sent, received] = [new SentBitmaps(decisions), new ReceivedBitmaps(partitionsCount)];
+  const sent = new SentBitmaps(decisions);
+  const received = new ReceivedBitmaps(partitionsCount);
   const isWhole = (member: string, bitmap: Uint8Array): boolean => {
     const told = sent.tell(member, bitmap);
     assert.deepEqual(received.resolve(told), bitmap);
     return told.bitmap !== undefined;
   };
-  const [dense, few] = [new Uint8Array(partitionsBytes).fill(5), new Uint8Array(partitionsBytes)];
+  const dense = new Uint8Array(partitionsBytes).fill(5);
+  const few = new Uint8Array(partitionsBytes);
   for (const partition of [0, 65_535]) addPartition(few, partition);
   assert.deepEqual(
     [

@@ -231,7 +231,8 @@ test('a read that was given up is no stale plan', async () => {
 
 test('the frames of a shortcut come in the order of the splits, and a source sends no more until it is its turn', async () => {
   const host = new Host({ splits: [[split('a'), split('b')]], frames: () => [frame(), frame(1)] });
-  const [open, ofA] = [host.open.bind(host), Promise.withResolvers<void>()];
+  const open = host.open.bind(host);
+  const ofA = Promise.withResolvers<void>();
   host.isShortcut = true;
   host.open = (...given) => {
     const source = open(...given);
@@ -249,6 +250,7 @@ test('a later round of an agreement is declined at its first setback, and names 
     splits: [[split('a')]],
     frames: (member) => [new Setback({ reason: 'member_failed', member })],
   });
-  [host.isShortcut, host.maySurveyAgain] = [true, false];
+  host.isShortcut = true;
+  host.maySurveyAgain = false;
   assert.deepEqual(await drain(new ClusterReadStream(host, 1000)), ['plan', 'member_failed of a']);
 });

@@ -51,7 +51,8 @@ function divide(
   const { fromMs, toMs } = segment;
   let { partitions } = segment;
   for (const other of own) {
-    const [beginMs, endMs] = [Math.max(fromMs, other.fromMs), Math.min(toMs, other.toMs)];
+    const beginMs = Math.max(fromMs, other.fromMs);
+    const endMs = Math.min(toMs, other.toMs);
     if (beginMs > endMs) continue;
     const { both, onlyFirst } = divisionOf(partitions, other.partitions);
     if (!both) continue;

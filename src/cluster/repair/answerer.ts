@@ -155,7 +155,8 @@ export class RepairAnswerer {
 
   /** This node's digests in the order of the request. Those of one range are computed together. */
   async #digests({ fromMs, toMs, asked }: CompareBody, slicedMs: number | undefined): Promise<WindowDigest[][]> {
-    const [startMs, endMs] = [fromMs ?? Number.NEGATIVE_INFINITY, toMs ?? Number.POSITIVE_INFINITY];
+    const startMs = fromMs ?? Number.NEGATIVE_INFINITY;
+    const endMs = toMs ?? Number.POSITIVE_INFINITY;
     const digests: WindowDigest[][] = [];
     const byRange = Map.groupBy(asked.keys(), (index) => Object.values(asked[index]?.range ?? {}).join());
     for (const indexes of byRange.values()) {

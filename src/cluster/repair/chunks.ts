@@ -16,7 +16,8 @@ export function* inChunks<Item extends { readonly digest: Digest }>(items: reado
     samplesCount += item.digest.samplesCount;
     if (chunk.length >= chunkPartitionsMax || (chunk.length > 0 && samplesCount > chunkSamplesMax)) {
       yield chunk;
-      [chunk, samplesCount] = [[], item.digest.samplesCount];
+      chunk = [];
+      samplesCount = item.digest.samplesCount;
     }
     chunk.push(item);
   }

@@ -46,7 +46,8 @@ export class HintPauses {
     if (!this.#picked.delete(windowStartMs)) return;
     const doublings = Math.min((this.#pauses.get(windowStartMs)?.doublings ?? -1) + 1, doublingsMax);
     const lengthMs = this.#firstMs * 2 ** doublings;
-    const [untilMs, forgottenMs] = [nowMs + lengthMs, nowMs + 2 * lengthMs];
+    const untilMs = nowMs + lengthMs;
+    const forgottenMs = nowMs + 2 * lengthMs;
     this.#pauses.set(windowStartMs, { doublings, position, untilMs, forgottenMs });
   }
 }

@@ -63,7 +63,8 @@ test('a partition is filled by one node at a time, until it has ended, sends not
 });
 
 test('marks of whole partitions rest while an import renews them, but not for ever', async () => {
-  const [clock, marks] = [new SimClock(0), new MarksTable()];
+  const clock = new SimClock(0);
+  const marks = new MarksTable();
   const late = new LateWrites(clock, {
     lateWritePauseMs: 5 * secondMs,
     lateWritePauseMsMax: minuteMs,

@@ -86,7 +86,8 @@ for (const [what, latencyMs] of [
 ] as const satisfies readonly [string, (random: SeededRandom) => number][]) {
   test(`writes that are always ${what} hold no copies back, also if the node has never been without copies`, async () => {
     for (const calmMs of [minuteMs, 0]) {
-      const [sender, random] = [new Sender(), new SeededRandom(1)];
+      const sender = new Sender();
+      const random = new SeededRandom(1);
       sender.latencyMs = () => latencyMs(random);
       if (calmMs > 0) await sender.run(calmMs, 0);
       await sender.run(minuteMs, 200);

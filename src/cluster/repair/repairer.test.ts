@@ -140,7 +140,8 @@ test('partitions that hold much are sent a few at a time: what was sent is liste
 
 test('a lost store is healed in an open window, even if an owner has more and sends it only after the end', async () => {
   const owners = await TestOwners.start(['a', 'b', 'c', 'd'], timing);
-  const [a, b] = [owners.get('a'), owners.get('b')];
+  const a = owners.get('a');
+  const b = owners.get('b');
   const lost = owners.get('d').store.id;
   const openMs = windowStartOf(owners.world.clock.nowMs());
   const older = { series: 0, timestampMs: openMs, value: 1 };
@@ -278,7 +279,9 @@ test('a node that does not own a partition hands it over at once, even if others
 
 test('a new owner that has what was written since it came is sent the rest whole, others what differs', async () => {
   const owners = await TestOwners.start(['a', 'b', 'c'], timing);
-  const [a, b, c] = [owners.get('a'), owners.get('b'), owners.get('c')];
+  const a = owners.get('a');
+  const b = owners.get('b');
+  const c = owners.get('c');
   const open = { series: 0, timestampMs: windowStartOf(owners.world.clock.nowMs()), value: 1_000 };
   const older = samplesOf(owners).filter(({ series }) => series < 2);
   for (const owner of [a, b, c]) owner.hold([open, { ...open, series: 1, value: 1_001 }]);
@@ -299,7 +302,8 @@ test('a new owner that has what was written since it came is sent the rest whole
 test('what an audit finds is marked by both, and each sends what the other lacks', async () => {
   const owners = await TestOwners.start(['a', 'b', 'c'], timing);
   const samples = samplesOf(owners);
-  const [a, b] = [owners.get('a'), owners.get('b')];
+  const a = owners.get('a');
+  const b = owners.get('b');
   for (const owner of owners.owners.values()) owner.hold(samples.slice(2));
   a.hold(samples.slice(0, 1));
   b.hold(samples.slice(1, 2));

@@ -29,10 +29,13 @@ async function stage(): Promise<Stage> {
   const owners = await TestOwners.start(['a', 'b', 'c'], { auditPeriodMs: 1000 * dayMs });
   const nowMs = windowStartOf(owners.world.clock.nowMs());
   const years = samplesAt(Array.from({ length: 365 }, (_, index) => nowMs - (3 + 10 * index) * dayMs));
-  const [read, totalsFromMs]: [Extent[], number[]] = [[], []];
+  const read: Extent[] = [];
+  const totalsFromMs: number[] = [];
   for (const owner of owners.owners.values()) {
     const { store } = owner;
-    const [digests, scan, digestsOf] = [store.digests.bind(store), store.scan.bind(store), store.digestsOf.bind(store)];
+    const digests = store.digests.bind(store);
+    const scan = store.scan.bind(store);
+    const digestsOf = store.digestsOf.bind(store);
     store.digests = (extent) => digests(read[read.push(extent) - 1] as Extent);
     store.scan = (extent) => scan(read[read.push(extent) - 1] as Extent);
     store.digestsOf = (partitions, startMs, endMs) => {

@@ -20,7 +20,8 @@ export function cutOf(startMs: number, endMs: number, nowMs: number): number | u
   if (widthMs === undefined) return undefined;
   const endedMs = roundedDown(nowMs, widthMs);
   if (endMs > endedMs) return endedMs;
-  const [first, end] = [Math.floor(startMs / widthMs), Math.ceil(endMs / widthMs)];
+  const first = Math.floor(startMs / widthMs);
+  const end = Math.ceil(endMs / widthMs);
   if (end - first <= 1) return undefined;
   const age = Math.max(1, endedMs / widthMs - end);
   return (end - Math.min(age, Math.floor((end - first) / 2))) * widthMs;

@@ -15,7 +15,8 @@ const usualMs = 30;
 
 /** n1 coordinates the writes, which reach n2 after `late.ms`. */
 async function clusterOf(t: TestContext, plant: Plant = {}) {
-  const [late, topics] = [{ ms: 0 }, new Set<string>()];
+  const late = { ms: 0 };
+  const topics = new Set<string>();
   const links = (inner: PeerLinks): PeerLinks =>
     Object.assign(Object.create(inner) as PeerLinks, {
       request: async (...[to, frame, ...rest]: Parameters<PeerLinks['request']>) => {
@@ -33,7 +34,8 @@ async function clusterOf(t: TestContext, plant: Plant = {}) {
     return [await stage.finish(work), cluster.world.nowMs - beganMs];
   };
   const write = async (): Promise<void> => {
-    const [node, sample] = [stage.node('n1'), cluster.scraped(series)];
+    const node = stage.node('n1');
+    const sample = cluster.scraped(series);
     cluster.checker.sent([sample], cluster.world.nowMs);
     const [, tookMs] = await timed(node.write(await node.state.store.decode(encodeSamples([sample]))));
     cluster.checker.acked([sample], cluster.world.nowMs - tookMs, cluster.world.nowMs - 0.001);

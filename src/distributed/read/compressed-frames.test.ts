@@ -8,7 +8,8 @@ const uncounted = (): void => undefined;
 test('a frame comes back whole and aligned, and is compressed only if that makes it smaller', () => {
   const frames = [new Uint8Array(100).fill(7), new Uint8Array(randomBytes(5000)), new Uint8Array(2001).fill(7)];
   const sizes = frames.map((frame) => {
-    const [sent, counted] = [compressFrame(frame.slice()), [] as number[]];
+    const sent = compressFrame(frame.slice());
+    const counted = [] as number[];
     const plain = expandFrame(sent, (count) => counted.push(count));
     assert.deepEqual([plain, plain.byteOffset % 8, counted], [frame, 0, [frame.length]]);
     return Math.sign(sent.length - frame.length);

@@ -61,7 +61,8 @@ type Columns = Pick<SampleBuffer, 'timestampsMs' | 'values' | 'count'>;
 /** Undefined if there are none. */
 function samplesIn({ fromMs, toMs }: Slice, samples: SampleBuffer): Columns | undefined {
   const { timestampsMs, values, count } = samples;
-  const [from, to] = [lowerBound(timestampsMs, fromMs, 0, count), lowerBound(timestampsMs, toMs + 1, 0, count)];
+  const from = lowerBound(timestampsMs, fromMs, 0, count);
+  const to = lowerBound(timestampsMs, toMs + 1, 0, count);
   if (from === to) return undefined;
   if (to - from === count) return samples;
   return { timestampsMs: timestampsMs.subarray(from, to), values: values.subarray(from, to), count: to - from };

@@ -11,7 +11,8 @@ const seriesOf = (index: number, prefix: string): Labels =>
 
 test('a series that several nodes have is listed once, and a value counts once however many series have it', () => {
   const listOf = (series: readonly Labels[]): Labels[] => {
-    const [listed, control] = [new ListedSeries(), new LimitedQueryControl({ bytesMax: 200 * kib })];
+    const listed = new ListedSeries();
+    const control = new LimitedQueryControl({ bytesMax: 200 * kib });
     listed.addOwn(series.slice(0, 10));
     for (const labels of [...series, ...series]) listed.addTold(encodeLabels(labels), control);
     return listed.all;

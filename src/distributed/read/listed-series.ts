@@ -5,7 +5,9 @@ import type { QueryControl } from '../../promql/index.ts';
 import { labelsBytesUsual } from '../../storage/index.ts';
 
 /** Memory of a label set and its places here, of a reference, and of an interned string. The characters were counted with their frame. */
-const [labelSetBytes, pointerBytes, stringBytes] = [160, 8, 48];
+const labelSetBytes = 160;
+const pointerBytes = 8;
+const stringBytes = 48;
 
 export class ListedSeries {
   /** No two are equal. */

@@ -111,7 +111,8 @@ test('the position never decreases, whatever the order of the answers to appends
   };
   const { store } = storeOf({ ingester });
   const samples = { ...payload, ownRefs: Uint32Array.of(0) };
-  const [first, second] = [store.append(samples, 'copied'), store.append(samples, 'written')];
+  const first = store.append(samples, 'copied');
+  const second = store.append(samples, 'written');
   waiting[1]?.(8);
   await second;
   assert.equal(store.position, 8);

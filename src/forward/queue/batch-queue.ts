@@ -124,7 +124,8 @@ export class BatchQueue {
 
   /** `spareBytes`: what the queue may still take of the free space; negative if it should give some back. */
   #room(): { readonly shareBytes: number; readonly marginBytes: number; readonly spareBytes: number } {
-    const [totalBytes, freeBytes] = [this.#disk.totalBytes(), this.#disk.freeBytes()];
+    const totalBytes = this.#disk.totalBytes();
+    const freeBytes = this.#disk.freeBytes();
     const shareBytes = diskFractionMax * totalBytes;
     const marginBytes = Math.min(marginBytesMax, shareBytes / 2);
     const keptFreeBytes = freeBytes < Infinity ? Math.min(nearlyFullBytes, totalBytes - freeBytes) : 0;
@@ -197,7 +198,8 @@ export class BatchQueue {
   read(position: number): ReadBatch | undefined {
     const segment = this.#segments.findLast(({ start }) => start <= position);
     if (!segment) return undefined;
-    const [{ bytes }, at] = [segment, position - segment.start];
+    const { bytes } = segment;
+    const at = position - segment.start;
     try {
       const record = bytes
         ? readRecord((offset, count) => bytes.subarray(at + offset, at + offset + count))

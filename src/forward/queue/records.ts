@@ -54,7 +54,8 @@ export function readRecord(
 ): { readonly content: ByteReader; readonly sizeBytes: number } | undefined {
   const header = new ByteReader(read(0, headerBytes));
   if (header.remaining < headerBytes) return undefined;
-  const [length, checksum] = [header.u32(), header.u32()];
+  const length = header.u32();
+  const checksum = header.u32();
   const content = read(headerBytes, length > contentBytesMax ? 0 : length);
   if (content[0] !== version || content.length < length || crc32(content) !== checksum) return undefined;
   return { content: new ByteReader(content, 1), sizeBytes: headerBytes + length };
@@ -81,7 +82,9 @@ export function encodeBatches(batches: readonly QueuedBatch[]): Uint8Array {
 }
 
 export function decodeBatch(content: ByteReader): QueuedBatch {
-  const [queuedMs, isOfRules, tenant] = [content.i64(), content.u8() === 1, content.string()];
+  const queuedMs = content.i64();
+  const isOfRules = content.u8() === 1;
+  const tenant = content.string();
   if (!tenant.endsWith(pushedSuffix)) return { tenant, isOfRules, queuedMs, packed: content.bytes(content.remaining) };
   const pushed = { version: content.u8() as WriteVersion, times: { fromMs: content.i64(), toMs: content.i64() } };
   const packed = content.bytes(content.remaining);

@@ -46,10 +46,12 @@ export function forwardingAt(
   chosen: z.output<typeof forwardShape>,
 ): ForwardSettings {
   const names = entryNamesIn(file);
-  const [idle, unusable]: [string[], string[]] = [[], []];
+  const idle: string[] = [];
+  const unusable: string[] = [];
   const entries = chosen.map(({ name, tenant, pushed }, position): ForwardEntry => {
     const mistake = (what: string) => file.mistake(['timbala', 'forward', `${position}`], what, 'timbala.forward');
-    const [index, lastIndex] = [names.indexOf(name), names.lastIndexOf(name)];
+    const index = names.indexOf(name);
+    const lastIndex = names.lastIndexOf(name);
     if (position >= entriesMax) throw mistake(`a node forwards to at most ${entriesMax} entries`);
     if (chosen.findIndex((other) => other.name === name) < position)
       throw mistake(`${name} is listed twice; each tenant needs its own entry in remote_write`);

@@ -51,16 +51,20 @@ export class AggregateReader {
       return length === 0 ? undefined : reader.bytes(1 + length);
     });
     const read = (name: (typeof names)[number]): Column & { readonly histograms: readonly ImportedHistogram[] } => {
-      const [chunk, buffer] = [chunks[names.indexOf(name)], this.#buffers[names.indexOf(name)] as SampleBuffer];
+      const chunk = chunks[names.indexOf(name)];
+      const buffer = this.#buffers[names.indexOf(name)] as SampleBuffer;
       if (!chunk) throw new TimbalaError('CHUNK_CORRUPT', `the aggregate ${name} is missing`);
       buffer.clear();
       const histograms = this.#decoder.decode(chunk[0] as number, chunk.subarray(1), buffer);
       const { count, timestampsMs, values } = buffer;
       return { timesMs: timestampsMs.subarray(0, count), values: values.subarray(0, count), histograms };
     };
-    const [counts, sums, counter] = [read('count'), read('sum'), read('counter')];
+    const counts = read('count');
+    const sums = read('sum');
+    const counter = read('counter');
     if (sums.histograms.length > 0) return { counts, sums: sums.histograms, histograms: counter.histograms };
-    const [minima, maxima] = [read('minimum'), read('maximum')];
+    const minima = read('minimum');
+    const maxima = read('maximum');
     const { timesMs } = counts;
     if (![sums, minima, maxima].every((column) => areSameTimes(column.timesMs, timesMs))) throw differentTimes();
     return { timesMs, counts: counts.values, sums: sums.values, minima: minima.values, maxima: maxima.values, counter };

@@ -32,7 +32,8 @@ export function counterWindows(aggregates: FloatAggregates): CounterWindow[] | u
   const first = (end > length ? counter.values[0] : minima[0]) as number;
   const total = (w: number): number => (w < 0 ? first : (counter.values[end - length + w] as number));
   const increase = (w: number): number => total(w) - total(w - 1);
-  const [minimum, maximum] = [(w: number): number => minima[w] ?? first, (w: number): number => maxima[w] ?? first];
+  const minimum = (w: number): number => minima[w] ?? first;
+  const maximum = (w: number): number => maxima[w] ?? first;
   const slack = roundingFraction * total(length - 1);
   const isNear = (a: number, b: number): boolean => Math.abs(a - b) <= slack;
   // After a fall, the whole value counts as an increase.

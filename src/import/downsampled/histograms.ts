@@ -43,9 +43,13 @@ export function histogramsOf({ counts, sums, histograms }: HistogramAggregates):
 function withoutJumps(windows: readonly Window[]): Window[] {
   let excess: NativeHistogram | undefined;
   return windows.map((window, w) => {
-    const [earlier, before, after] = [windows[w - 2], windows[w - 1], windows[w + 1]];
+    const earlier = windows[w - 2];
+    const before = windows[w - 1];
+    const after = windows[w + 1];
     if (earlier && before && after) {
-      const [low, middle, high] = [before.average.count, window.average.count, after.average.count];
+      const low = before.average.count;
+      const middle = window.average.count;
+      const high = after.average.count;
       const increase = window.total.count - before.total.count;
       const isRising = earlier.average.count <= low && low <= middle && middle <= high;
       if (isRising && increase >= low && increase > high - low && increase <= 2 * high - low) {
@@ -64,7 +68,8 @@ function withResets(windows: readonly Window[]): ImportedHistogram[] {
   let offset: NativeHistogram | undefined;
   let previous: Window | undefined;
   for (const life of livesOf(windows)) {
-    const [first, last] = [life[0] as Window, life.at(-1) as Window];
+    const first = life[0] as Window;
+    const last = life.at(-1) as Window;
     if (previous) {
       // The average of the window with the reset has values from before it.
       const next = last === first ? first.total : greater(minus(last.total, last.average), previous.total);
@@ -132,7 +137,8 @@ const scaled = (histogram: NativeHistogram, divisor: number): NativeHistogram =>
 /** Both have the same bounds of buckets. All that is no number of observations is taken from `a`. */
 function combined(a: NativeHistogram, b: NativeHistogram, combine: (x: number, y: number) => number): NativeHistogram {
   const side = (ofA: Buckets, ofB: Buckets): Buckets => {
-    const [indexes, counts]: [number[], number[]] = [[], []];
+    const indexes: number[] = [];
+    const counts: number[] = [];
     for (let i = 0, k = 0; i < ofA.indexes.length || k < ofB.indexes.length;) {
       const index = Math.min(ofA.indexes[i] ?? Infinity, ofB.indexes[k] ?? Infinity);
       const x = ofA.indexes[i] === index ? (ofA.counts[i++] as number) : 0;

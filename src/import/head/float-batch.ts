@@ -51,11 +51,13 @@ export class FloatBatch {
   }
 
   #grow(): void {
-    const [places, arrived] = [this.#places, this.#arrived];
+    const places = this.#places;
+    const arrived = this.#arrived;
     const capacity = Math.min(samplesMax, 8 * places.length);
     this.#places = new Uint32Array(capacity);
     this.#places.set(places);
-    [this.#arrived, this.#sorted] = [new Columns(capacity), new Columns(capacity)];
+    this.#arrived = new Columns(capacity);
+    this.#sorted = new Columns(capacity);
     for (const column of ['timestampsMs', 'startsMs', 'valueHalves'] as const)
       this.#arrived[column].set(arrived[column]);
   }
@@ -73,7 +75,8 @@ export class FloatBatch {
 
   /** Returns where the samples of each series end. */
   #sort(): readonly number[] {
-    const [arrived, sorted] = [this.#arrived, this.#sorted];
+    const arrived = this.#arrived;
+    const sorted = this.#sorted;
     let total = 0;
     const next = this.#counts.map((count) => (total += count) - count);
     for (let from = 0; from < this.#count; from++) {

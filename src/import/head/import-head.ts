@@ -200,7 +200,8 @@ class HeadImport {
   /** No block has exemplars, so those before the end of the blocks are sent, too. */
   async #sendExemplars(reader: RecordReader): Promise<void> {
     for (const cursor = new SampleCursor(reader, false); cursor.next();) {
-      const [value, labels] = [reader.f64(), readLabels(reader)];
+      const value = reader.f64();
+      const labels = readLabels(reader);
       const series = this.#table.get(cursor.ref);
       if (!series || isInRanges(series.deleted, cursor.timeMs)) continue;
       await this.#sender.addExemplar(series.labelFields, encodeExemplarMessage(labels, value, cursor.timeMs));

@@ -102,12 +102,17 @@ export function readHistogram(reader: RecordReader, hasFloatCounts: boolean): Na
     return reader.list(() => (hasFloatCounts ? reader.f64() : (count += reader.varint())));
   };
   const isGauge = reader.u8() === gaugeHint;
-  const [schema, zeroThreshold, zeroCount, count] = [reader.varint(), reader.f64(), readCount(), readCount()];
+  const schema = reader.varint();
+  const zeroThreshold = reader.f64();
+  const zeroCount = readCount();
+  const count = readCount();
   const isStale = isStaleMarker(reader.u32(), reader.u32());
   reader.position -= 8;
   const sum = reader.f64();
-  const [positiveSpans, negativeSpans] = [readSpans(), readSpans()];
-  const [positiveCounts, negativeCounts] = [readCounts(), readCounts()];
+  const positiveSpans = readSpans();
+  const negativeSpans = readSpans();
+  const positiveCounts = readCounts();
+  const negativeCounts = readCounts();
   const customBounds = schema === customBoundsSchema ? reader.list(() => reader.f64()) : [];
   if (isStale) return undefined;
   return checkHistogram({

@@ -54,7 +54,8 @@ export class PartCutter implements AsyncDisposable {
   #begin(after: Uint8Array | undefined): PartWriter {
     const { disk, kernel, random } = this.#ports;
     const { startMs, endMs } = this.#window;
-    const [level, contentHashKey] = [levelOfWindow(this.#window), new Uint8Array(16)];
+    const level = levelOfWindow(this.#window);
+    const contentHashKey = new Uint8Array(16);
     random.fill(contentHashKey);
     const place = { startMs, endMs, level, labelRange: { after }, tombstoneSeq: 0 };
     return new PartWriter(

@@ -128,7 +128,8 @@ export function describeHeader(
     if (first === undefined && given !== undefined)
       throw new TextProblem(`there is no column ${inQuotes(given)} for the ${role}`);
     if (first === undefined || second === undefined) return first;
-    const [one = '', other = ''] = [names[first], names[second]];
+    const one = names[first] ?? '';
+    const other = names[second] ?? '';
     if (normalized(one) === normalized(other)) throw twoColumns(one);
     throw new TextProblem(
       `the columns ${one} and ${other} can both be the ${role}`,

@@ -227,7 +227,8 @@ test('apostrophes that protect cells from evaluation are removed', async () => {
 });
 
 test('spaces and apostrophes between thousands are ignored', async () => {
-  const [first, second] = ["1'234.5", '1\u00a0234.5'];
+  const first = "1'234.5";
+  const second = '1\u00a0234.5';
   const text = `time,value,metric\n1704067200,${first},a\n1704067200,${second},b\n1704067200,1234.5,c\n`;
   const samples = await samplesOf(text, { name: 'a.csv' });
   assert.deepEqual(

@@ -123,7 +123,8 @@ class SeriesReader {
     const series = samples.seriesOf(this.#labels, labelsOf);
     const { timestampsMs, valueHalves } = this.#samples;
     for (let i = 0; i < count; i++) {
-      const [high, low] = [valueHalves[2 * i + 1] as number, valueHalves[2 * i] as number];
+      const high = valueHalves[2 * i + 1] as number;
+      const low = valueHalves[2 * i] as number;
       samples.addBits(series, timestampsMs[i] as number, high, low);
       if (samples.isFull) await samples.flush();
     }

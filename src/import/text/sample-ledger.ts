@@ -55,7 +55,8 @@ export class SampleLedger {
 
   /** Undefined if there are none. */
   conflicts(): { readonly count: number; readonly firstLine: number } | undefined {
-    let [count, firstLine] = [0, Infinity];
+    let count = 0;
+    let firstLine = Infinity;
     for (let bucket = 0; bucket < bucketsCount; bucket++) {
       const records = this.#recordsOf(bucket);
       // An open hash table, at most half full. A slot has the end of a record, or 0.

@@ -14,7 +14,8 @@ import { helperFor } from './helpers.ts';
 
 const skip = process.platform !== 'linux' && 'SKIPPED, NOT PROVED: processes are looked at through /proc';
 const folder = mkdtempSync(join(tmpdir(), 'timbala-helpers-'));
-const [pipe, file] = [join(folder, 'pipe'), join(folder, 'file')];
+const pipe = join(folder, 'pipe');
+const file = join(folder, 'file');
 if (!skip) execFileSync('mkfifo', [pipe]);
 writeFileSync(file, 'text');
 after(() => rmSync(folder, { recursive: true }));
@@ -33,7 +34,8 @@ test(
   'calls that hang hold up no other subject, and their helper is replaced',
   { skip, timeout: minuteMs },
   async () => {
-    const [hung, other] = [helperFor('hung'), helperFor('other')];
+    const hung = helperFor('hung');
+    const other = helperFor('other');
     const [pid] = await Promise.all([pidOf(hung), pidOf(other)]);
     const calls = Array.from({ length: 500 }, () => assert.rejects(hung(300, 'readFile', pipe), { code: 'ETIMEDOUT' }));
     assert.deepEqual([await textAt(other, file), await readFile(file, 'utf8')], ['text', 'text']);

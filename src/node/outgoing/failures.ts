@@ -55,7 +55,8 @@ const ofHttps: Explanations = [
 
 /** For a request that got no response. The original reason follows in brackets, because people search for it. */
 export function explainedFailure(error: unknown, url: string): string {
-  const [code, reason] = [codeOf(error), networkReason(error)];
+  const code = codeOf(error);
+  const reason = networkReason(error);
   // Other reasons have the name of the host, which may be any text.
   const cause = /^(?:EPROTO|ERR_SSL_)/.test(code) ? reason : code;
   const [, explanation] =

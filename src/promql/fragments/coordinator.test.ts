@@ -98,7 +98,8 @@ test('floats on one node and histograms on another need a census, and the series
 });
 
 test('a bug in a push-down is reported, and the samples give the answer', async () => {
-  const [bugs, reasons]: [Error[], string[]] = [[], []];
+  const bugs: Error[] = [];
+  const reasons: string[] = [];
   using _ = onBug((bug) => bugs.push(bug));
   const cluster = Object.assign(new MemoryQueryable(), {
     select: stored([m({})]).select,

@@ -97,7 +97,9 @@ async function statesOf(
   { aggregation }: Pushable,
   { input: all, steps, firstStep, context, addAll }: Reading,
 ): Promise<{ readonly floats: readonly PartialSeries[]; readonly histograms: readonly HistogramGroup[] }> {
-  const [{ operator }, { stepsCount }, { evaluation }] = [aggregation, steps, context];
+  const { operator } = aggregation;
+  const { stepsCount } = steps;
+  const { evaluation } = context;
   const { control } = evaluation;
   if (operator === 'rows') {
     const rows = new RowTaker(all, firstStep, stepsCount, control);

@@ -100,9 +100,12 @@ export function writeLayout(writer: ByteWriter, layout: Layout): void {
 }
 
 export function readLayout(reader: ByteReader): Layout {
-  const [hints, schema, zeroThreshold] = [reader.u8(), reader.varint(), reader.f64()];
+  const hints = reader.u8();
+  const schema = reader.varint();
+  const zeroThreshold = reader.f64();
   const customBounds = readList(reader, () => reader.f64());
-  const [positive, negative] = [readIndexes(reader), readIndexes(reader)];
+  const positive = readIndexes(reader);
+  const negative = readIndexes(reader);
   if (hints === 0 || hints >= 1 << resetHints.length) throw corrupt(`histograms with the hints ${hints}`);
   if (schema !== customBoundsSchema && (schema < schemaMin || schema > schemaMax))
     throw corrupt(`histograms of schema ${schema}`);

@@ -8,7 +8,8 @@ import { type Leads, leadsOfLists, leadsOfSummaries } from './leads.ts';
 
 const replica = new ReplicaLabels();
 const plain = Labels.of({});
-const [a, b] = [Labels.of({ __replica__: 'a' }), Labels.of({ __replica__: 'b' })];
+const a = Labels.of({ __replica__: 'a' });
+const b = Labels.of({ __replica__: 'b' });
 
 /** Series with samples all through an hour. */
 function cohort(variant: Labels, ids: readonly number[], intervalMs = 15 * secondMs, gapMaxMs = intervalMs): Cohort {

@@ -43,7 +43,8 @@ export function extendRange(samples: Samples, ends: RangeEnds): ExtendedRange | 
     const valueBefore = values[left] as number;
     const value = values[left + 1] as number;
     const isReset = ends.isCounter && value < valueBefore;
-    const [leftMs, rightMs] = [timestampsMs[left] as number, timestampsMs[left + 1] as number];
+    const leftMs = timestampsMs[left] as number;
+    const rightMs = timestampsMs[left + 1] as number;
     return interpolate(leftMs, isReset ? 0 : valueBefore, rightMs, value, timeMs);
   };
   return {

@@ -24,7 +24,8 @@ export function increaseOfStarted(window: RangeWindow, ends: Ends): number | und
   const newest = window.end - 1;
   const first = Math.max(window.first, firstAfter(timestampsMs, window.first, newest, startMs) - 1);
   const last = isSmoothed ? firstAfter(timestampsMs, window.first, newest, endMs - 1) : newest;
-  const [oldest, latest] = [pointAt(window, first), pointAt(window, last)];
+  const oldest = pointAt(window, first);
+  const latest = pointAt(window, last);
   if (latest.timeMs <= startMs) return undefined;
   if (oldest.timeMs > endMs) {
     const hasBegun = beganAfter(window.rangeStartMs, oldest) && !beganAfter(endMs, oldest);
@@ -92,7 +93,8 @@ function leftmost(point: Point, readFromMs: number, { startMs, isSmoothed }: End
 
 /** The value at the start of the range, if it is between two points. */
 function leftBetween(before: Point, after: Point, { startMs: timeMs, isSmoothed }: Ends): Point {
-  let [from, to] = [before, after];
+  let from = before;
+  let to = after;
   let startMs = startUpTo(timeMs, before);
   if (beganAfter(timeMs, after)) to = beginning(after);
   else if (hasRestarted(before.startMs, before.timeMs, after.startMs, after.timeMs)) {

@@ -140,7 +140,8 @@ function reduceCompensated(buckets: Buckets, lost: Buckets | undefined, steps: n
   const losses: number[] = [];
   for (const [i, index] of buckets.indexes.entries()) {
     const target = Math.floor((index - 1) / 2 ** steps) + 1;
-    const [count, loss] = [buckets.counts[i] as number, known.counts[i] as number];
+    const count = buckets.counts[i] as number;
+    const loss = known.counts[i] as number;
     const last = indexes.length - 1;
     if (indexes[last] !== target) {
       indexes.push(target);

@@ -57,7 +57,8 @@ function seriesOf(random: SeededRandom): Uint8Array[] {
   const flags = { hasFloatCounts: false, isGauge: false, isReset: false };
   let last: NativeHistogram = { ...shape, ...flags, count: 0, zeroCount: 0, sum: 0, positive: empty, negative: empty };
   return Array.from({ length: 1 + random.below(25) }, () => {
-    const [positive, negative] = [grown(random, last.positive, lowest), grown(random, last.negative, lowest)];
+    const positive = grown(random, last.positive, lowest);
+    const negative = grown(random, last.negative, lowest);
     const zeroCount = last.zeroCount + random.below(3);
     const count = [...positive.counts, ...negative.counts].reduce((sum, each) => sum + each, zeroCount);
     last = { ...last, positive, negative, zeroCount, count, sum: last.sum + (random.below(2000) - 500) / 7 };

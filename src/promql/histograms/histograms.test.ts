@@ -57,7 +57,8 @@ const histogramsOf = (schema: number): fc.Arbitrary<FloatHistogram> =>
         const first = indexes.findIndex((index) => exponentialBound(index - 1, schema) >= threshold);
         return first < 0 ? { indexes: [], counts: [] } : { indexes: indexes.slice(first), counts: counts.slice(first) };
       };
-      const [positive, negative] = [outside(histogram.positive), outside(histogram.negative)];
+      const positive = outside(histogram.positive);
+      const negative = outside(histogram.negative);
       return withCount({ ...histogram, zeroThreshold: threshold, zeroCount: count, positive, negative });
     });
 
@@ -139,7 +140,8 @@ test('a sum has all observations of both histograms, with any zero buckets', asy
 test('the parts below and above a value together have all observations', async () => {
   await fc.assert(
     fc.property(histogramsOf(2), fc.double({ min: -50, max: 50, noNaN: true }), (histogram, value) => {
-      const [below, above] = [trimHistogram(histogram, value, true), trimHistogram(histogram, value, false)];
+      const below = trimHistogram(histogram, value, true);
+      const above = trimHistogram(histogram, value, false);
       assert(Math.abs(below.count + above.count - histogram.count) < 1e-6 * (1 + histogram.count));
     }),
   );

@@ -68,7 +68,8 @@ function findRank(quantile: number, histogram: FloatHistogram, isFromBelow: bool
 
 /** The zero bucket of a histogram with observations on one side of zero only. */
 function onFilledSide(bucket: Bucket, { positive, negative }: FloatHistogram): Bucket {
-  const [hasPositive, hasNegative] = [positive.indexes.length > 0, negative.indexes.length > 0];
+  const hasPositive = positive.indexes.length > 0;
+  const hasNegative = negative.indexes.length > 0;
   if (hasPositive === hasNegative) return bucket;
   return hasPositive ? { ...bucket, lower: 0 } : { ...bucket, upper: 0 };
 }

@@ -51,7 +51,8 @@ function withFirst(
 
 /** Extrapolates only to the end of the window, because the counter began within the window. */
 function factorSince(beganMs: number, { floats, histograms }: MixedWindow): number {
-  const [first, last] = [histograms[0], histograms.at(-1)] as [HistogramAt, HistogramAt];
+  const first = histograms[0] as HistogramAt;
+  const last = histograms.at(-1) as HistogramAt;
   const averageInterval = histograms.length > 1 ? (last.timeMs - first.timeMs) / 1000 / (histograms.length - 1) : 0;
   const sampled = (last.timeMs - beganMs) / 1000;
   let toEnd = (floats.rangeEndMs - last.timeMs) / 1000;
@@ -87,11 +88,14 @@ export function extrapolationFactor(
 function changeOver(window: MixedWindow, isCounter: boolean): FloatHistogram | undefined {
   const { histograms, metricName, tell } = window;
   if (isCounter && isSteady(histograms)) {
-    const [first, last] = [histograms[0], histograms.at(-1)] as [HistogramAt, HistogramAt];
+    const first = histograms[0] as HistogramAt;
+    const last = histograms.at(-1) as HistogramAt;
     return changeBetween(first.histogram, last.histogram, window, { isCounter, isFromZero: false });
   }
   const all = histograms.map(({ histogram }) => histogram);
-  const [first, second, last] = [all[0], all[1], all.at(-1)] as [FloatHistogram, FloatHistogram, FloatHistogram];
+  const first = all[0] as FloatHistogram;
+  const second = all[1] as FloatHistogram;
+  const last = all.at(-1) as FloatHistogram;
   const isGauge = ({ hint }: FloatHistogram): boolean => hint === 'gauge';
   // By index of the later histogram.
   const hasRestartedAt = (index: number): boolean =>

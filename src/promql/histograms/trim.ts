@@ -46,7 +46,8 @@ export function trimHistogram(histogram: FloatHistogram, value: number, keepsBel
 }
 
 function bucketOf(histogram: FloatHistogram, index: number, count: number, isPositive: boolean): Bucket {
-  const [inner, outer] = [upperBound(histogram, index - 1), upperBound(histogram, index)];
+  const inner = upperBound(histogram, index - 1);
+  const outer = upperBound(histogram, index);
   const bounds = isPositive ? { lower: inner, upper: outer } : { lower: -outer, upper: -inner };
   return { ...bounds, includesLower: false, includesUpper: false, count };
 }
@@ -85,7 +86,8 @@ function trimEndless({ lower, upper, count }: Bucket, value: number, keepsBelow:
 
 function trimZeroBucket(histogram: FloatHistogram, value: number, keepsBelow: boolean): Kept {
   const { zeroThreshold, zeroCount: count, positive, negative } = histogram;
-  const [hasPositive, hasNegative] = [positive.indexes.length > 0, negative.indexes.length > 0];
+  const hasPositive = positive.indexes.length > 0;
+  const hasNegative = negative.indexes.length > 0;
   const lower = hasPositive && !hasNegative ? 0 : -zeroThreshold;
   const upper = hasNegative && !hasPositive ? 0 : zeroThreshold;
   const all = { count, middle: (lower + upper) / 2 };

@@ -98,9 +98,11 @@ export class ExemplarReader {
     let { startMs, endMs } = range;
     if ((await this.#seriesCount(range, 1)) === 0) return { startMs: endMs, endMs };
     // The first exemplar is at or before `firstMs`, and the last at or after `lastMs`.
-    let [firstMs, lastMs] = [endMs, startMs];
+    let firstMs = endMs;
+    let lastMs = startMs;
     for (;;) {
-      const [beforeMs, afterMs] = [firstMs - startMs, endMs - lastMs];
+      const beforeMs = firstMs - startMs;
+      const afterMs = endMs - lastMs;
       if (Math.max(beforeMs, afterMs) <= Math.max(minuteMs, (endMs - startMs) / cellsCountMax))
         return { startMs, endMs };
       if (beforeMs > afterMs) {
@@ -112,7 +114,8 @@ export class ExemplarReader {
         if ((await this.#seriesCount({ startMs: middleMs, endMs }, 1)) > 0) lastMs = middleMs;
         else endMs = middleMs - 1;
       }
-      [firstMs, lastMs] = [Math.min(firstMs, endMs), Math.max(lastMs, startMs)];
+      firstMs = Math.min(firstMs, endMs);
+      lastMs = Math.max(lastMs, startMs);
     }
   }
 

@@ -71,7 +71,8 @@ function kahanAdd(value: number, sum: number, compensation: number): [number, nu
 
 test('sum is compensated, in the order of the input', async () => {
   await checkEach(folds.sum, ([first = 0, ...rest]) => {
-    let [sum, compensation] = [first, 0];
+    let sum = first;
+    let compensation = 0;
     for (const each of rest) [sum, compensation] = kahanAdd(each, sum, compensation);
     return sum + compensation;
   });
@@ -81,13 +82,18 @@ test('sum is compensated, in the order of the input', async () => {
 
 test('avg becomes an incremental mean if the sum overflows', async () => {
   await checkEach(folds.avg, ([first = 0, ...rest]) => {
-    let [sum, mean, compensation, count, isIncremental] = [first, 0, 0, 1, false];
+    let sum = first;
+    let mean = 0;
+    let compensation = 0;
+    let count = 1;
+    let isIncremental = false;
     for (const each of rest) {
       count++;
       if (!isIncremental) {
         const [next, nextCompensation] = kahanAdd(each, sum, compensation);
         if (!isInfinite(next)) {
-          [sum, compensation] = [next, nextCompensation];
+          sum = next;
+          compensation = nextCompensation;
           continue;
         }
         isIncremental = true;
@@ -118,7 +124,9 @@ test('min and max return the first of equal values, and NaN only without any num
 test('stddev and stdvar', async () => {
   for (const isDeviation of [false, true]) {
     await checkEach(isDeviation ? folds.stddev : folds.stdvar, ([first = 0, ...rest]) => {
-      let [mean, squares, count] = [first, Number.isFinite(first) ? 0 : NaN, 1];
+      let mean = first;
+      let squares = Number.isFinite(first) ? 0 : NaN;
+      let count = 1;
       for (const each of rest) {
         count++;
         const delta = each - mean;

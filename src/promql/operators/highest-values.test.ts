@@ -23,7 +23,8 @@ test('the highest values of every window come first, in descending order', async
     fc.property(series, moves, (numbers, steps) => {
       const values = Float64Array.from(numbers);
       highest.clear();
-      let [first, end] = [0, 0];
+      let first = 0;
+      let end = 0;
       for (const { leave, come, share } of steps) {
         end = Math.min(values.length, end + come);
         first = Math.min(Math.max(0, end - 1), first + leave);

@@ -45,7 +45,8 @@ export function combineMixed(left: Row, right: Row, out: Row, options: MixedOpti
   const result = new Row(stepsCount);
   const steps = Array<FloatHistogram | undefined>(stepsCount).fill(undefined);
   for (let step = 0; step < stepsCount; step++) {
-    const [a, b] = [valueAt(left, step), valueAt(right, step)];
+    const a = valueAt(left, step);
+    const b = valueAt(right, step);
     if (a === undefined || b === undefined) continue;
     const { value, isRefused, annotation } = outcomeOf(a, b, options);
     if (annotation) options.site.tellAtStep(annotation, step, options.order);

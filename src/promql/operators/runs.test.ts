@@ -26,7 +26,8 @@ test('marks and values are the same after packing and unpacking', async () => {
     fc.property(presence, (marks) => {
       const runs = runsOf(marks);
       const values = Float64Array.from(marks, (mark, step) => mark * (step + 1));
-      const [marksAgain, valuesAgain] = [new Uint8Array(stepsCount).fill(1), new Float64Array(stepsCount)];
+      const marksAgain = new Uint8Array(stepsCount).fill(1);
+      const valuesAgain = new Float64Array(stepsCount);
       markRuns(runs, 1, marksAgain);
       scatter(runs, gather(runs, values), valuesAgain);
       assert.deepEqual([marksAgain, valuesAgain], [marks, values]);
@@ -37,7 +38,8 @@ test('marks and values are the same after packing and unpacking', async () => {
 test('union, intersection, difference and positions agree with the marks', async () => {
   await fc.assert(
     fc.property(presence, presence, (a, b) => {
-      const [ofA, ofB] = [runsOf(a), runsOf(b)];
+      const ofA = runsOf(a);
+      const ofB = runsOf(b);
       const union = unionOf(ofA, ofB);
       assert.deepEqual(union, runsOf(a.map((mark, step) => (b[step] ? 1 : mark))));
       assert.deepEqual(intersectionOf(ofA, ofB), runsOf(a.map((mark, step) => (b[step] ? mark : 0))));

@@ -19,7 +19,8 @@ export function forEachRun(runs: StepRuns, visit: (first: number, end: number) =
 
 /** The steps at which `presence` is 1. */
 export function runsOf(presence: Uint8Array): StepRuns {
-  const [first, end] = [presence.indexOf(1), presence.lastIndexOf(1) + 1];
+  const first = presence.indexOf(1);
+  const end = presence.lastIndexOf(1) + 1;
   if (end === 0) return [];
   // The loops have no branch on a mark, because the CPU cannot predict the marks that a filter leaves.
   let boundsCount = 2;

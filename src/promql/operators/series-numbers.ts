@@ -82,7 +82,8 @@ export function refined({ numbers: before }: Numbering, further: Int32Array): Nu
 
 /** The slot of the pair of a series, or the free one where it belongs. */
 function slotOf(table: Int32Array, left: Int32Array, right: Int32Array, index: number): number {
-  const [a, b] = [left[index] as number, right[index] as number];
+  const a = left[index] as number;
+  const b = right[index] as number;
   const mask = table.length - 1;
   for (
     let slot = Math.imul(Math.imul(a, 0x85ebca6b) + b, 0x9e3779b1) >>> Math.clz32(mask);

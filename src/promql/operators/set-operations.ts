@@ -70,7 +70,8 @@ export class SetOperationOperator implements VectorOperator {
     kept.sort(checking(control, (a, b) => (a.side === b.side ? a.index - b.index : a.side === left ? -1 : 1)));
     this.#kept = kept;
     this.hasEffects = left.hasEffects || right.hasEffects;
-    const [ofLeft, ofRight] = [indexesOf(kept, left), indexesOf(kept, right)];
+    const ofLeft = indexesOf(kept, left);
+    const ofRight = indexesOf(kept, right);
     // Some of the others have been read for a mask already, but annotations are deduplicated.
     readForEffects(left, ofLeft, row);
     readForEffects(right, ofRight, row);

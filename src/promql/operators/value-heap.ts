@@ -36,7 +36,9 @@ export class ValueHeaps {
   }
 
   #grow(): void {
-    const [values, members, capacity] = [this.#values, this.#members, this.#capacity];
+    const values = this.#values;
+    const members = this.#members;
+    const capacity = this.#capacity;
     const stepsCount = this.#sizes.length;
     this.#capacity = Math.min(growth * capacity, this.#capacityMax);
     this.#control.addBytes(stepsCount * entryBytes * (this.#capacity - capacity));

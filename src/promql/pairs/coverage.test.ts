@@ -37,8 +37,10 @@ async function copyOf(timesMs: readonly number[], markerAt: number, range: TimeR
 
 /** Thirty scrapes, of which the first and last may be missing. Some are late, failed or left out. */
 function randomCopy(random: SeededRandom, intervalMs: number, range: TimeRange): Promise<Copy> {
-  const [phaseMs, jitterMs] = [random.below(intervalMs), pick(random, [1, 1, 500, intervalMs / 2])];
-  const [first, end] = [pick(random, [0, 0, 1, 12]), pick(random, [30, 30, 29, 14])];
+  const phaseMs = random.below(intervalMs);
+  const jitterMs = pick(random, [1, 1, 500, intervalMs / 2]);
+  const first = pick(random, [0, 0, 1, 12]);
+  const end = pick(random, [30, 30, 29, 14]);
   const missing = random.below(90);
   const scrapes = Array.from({ length: end - first }, (_, i) => first + i).filter((scrape) => scrape !== missing);
   const timesMs = scrapes.map((scrape) => scrape * intervalMs + phaseMs + random.below(jitterMs));

@@ -24,7 +24,8 @@ export function readPairedRollups(
   const runs =
     copies.length === 1 ? [] : copies.map((copy, server) => uniter.runsOf(copy, tables[server] as Rollups, known));
   for (const [server, table] of tables.entries()) {
-    const [earlier, later] = [runs.slice(0, server), runs.slice(server + 1)];
+    const earlier = runs.slice(0, server);
+    const later = runs.slice(server + 1);
     let previous = { firstMs: Infinity, lastMs: -Infinity, gapMaxMs: Infinity };
     const isShown = (index: number): boolean => {
       const firstMs = table.get(index, rollupAt.firstMs);

@@ -94,7 +94,8 @@ test('random pairs with restarts equal the model, however a query is cut', async
   const random = testRandom();
   for (let run = 0; run < casesCount(40, 400); run++) {
     const { intervalMs, sent } = randomRecording(random, 0, 'float');
-    const [storage, expected] = [storageOf(recorded, sent), united(sent, true)];
+    const storage = storageOf(recorded, sent);
+    const expected = united(sent, true);
     for (let cut = 0; cut < 20; cut++) {
       const startMs = random.below(evaluationsCount * intervalMs);
       const endMs = startMs + random.below(intervalMs * (cut % 2 === 0 ? 4 : evaluationsCount));

@@ -25,7 +25,8 @@ export const isRecorded = (labels: Labels): boolean => isRecordedName(labels.met
 
 /** Tells by index which of these series are recorded, without decoding their labels. */
 export function recordedIn(series: readonly { readonly labels: Labels }[]): (index: number) => boolean {
-  const [names, instances] = [columnOf(series, metricNameLabel), columnOf(series, 'instance')];
+  const names = columnOf(series, metricNameLabel);
+  const instances = columnOf(series, 'instance');
   return (index) => isRecordedName(valueIn(names, index), valueIn(instances, index) !== '');
 }
 
@@ -62,7 +63,8 @@ function givingWay(ownMs: Float64Array, laterMs: Float64Array): number[] {
   // The first of the later server's last three samples in a row, unless this server has had three in a row since.
   let rowMs = -Infinity;
   for (let i = 0, end = 0, ownCount = 0; i < ownMs.length; i++) {
-    const [timeMs, first] = [ownMs[i] as number, end];
+    const timeMs = ownMs[i] as number;
+    const first = end;
     while (end < laterMs.length && (laterMs[end] as number) <= timeMs) end++;
     ownCount = end > first ? 1 : ownCount + 1;
     if (end - first >= inRowCount) rowMs = laterMs[end - inRowCount] as number;

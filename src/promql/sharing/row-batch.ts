@@ -68,7 +68,8 @@ export class BatchRows {
   read(index: number, into: Row): void {
     const presentCount = this.#counts[countsPerSeries * index] as number;
     if (presentCount === 0) return into.clear();
-    const [first, end] = [index * this.#stepsCount, (index + 1) * this.#stepsCount];
+    const first = index * this.#stepsCount;
+    const end = (index + 1) * this.#stepsCount;
     if (this.#stepsCount === 1) into.values[0] = this.#values[index] as number;
     else into.values.set(this.#values.subarray(first, end));
     if (presentCount === this.#stepsCount) return into.markFull();
@@ -101,11 +102,9 @@ export function computeBatch(
   const series = unpack(seriesWords(slot, taskBytes).slice(0, wordsCount));
   const evaluation = newEvaluation({ lookbackDeltaMs: task.rangeMs, delayedNameRemoval: false, control, kernels });
   const operator = operatorOfTask(task, series, evaluation);
-  const [rows, row, { stats }] = [
-    new BatchRows(slot, series.length, task.stepsCount),
-    new Row(task.stepsCount),
-    evaluation,
-  ];
+  const rows = new BatchRows(slot, series.length, task.stepsCount);
+  const row = new Row(task.stepsCount);
+  const { stats } = evaluation;
   expectAll(operator);
   for (let index = 0; index < series.length; index++) {
     stats.samplesLoadedCount = stats.samplesPeakCount = 0;

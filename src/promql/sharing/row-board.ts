@@ -119,7 +119,8 @@ export class RowBoard {
   }
 
   #newestOffer(): number | undefined {
-    let [newest, newestNumber]: [number | undefined, number] = [undefined, 0];
+    let newest: number | undefined = undefined;
+    let newestNumber: number = 0;
     for (let slot = 0; slot < this.slotsCount; slot++) {
       const number = Atomics.load(this.#words, stateWord(slot) + 1);
       // The numbers wrap around.

@@ -13,7 +13,8 @@ const narrowedBy = (requests: readonly SelectRequest[], selectors: readonly (rea
 /** `permitted` is undefined if the reader is not restricted. */
 export function selectPermitted(select: Queryable['select'], permitted: Permitted | undefined): Queryable['select'] {
   if (!permitted) return select;
-  const [selectors, step] = [permitted.map(matchersOf), JSON.stringify(permitted)];
+  const selectors = permitted.map(matchersOf);
+  const step = JSON.stringify(permitted);
   return async (requests, control) => {
     const selections = await select(narrowedBy(requests, selectors), control);
     return requests.map((_, index) => {

@@ -56,14 +56,16 @@ export class AlertmanagerSet {
   *update(): Steps<void> {
     const defaults = Labels.of({ __scheme__: this.settings.scheme, __alerts_path__: this.settings.path });
     const lacksList = this.sources.some(({ found, failure }) => !found || (failure !== '' && found.length === 0));
-    const [urls, dropped] = [new Set<string>(), new Set<string>()];
+    const urls = new Set<string>();
+    const dropped = new Set<string>();
     for (const group of this.sources.flatMap(({ found }) => found ?? [])) {
       let outcome = this.#outcomes.get(group);
       if (!outcome) {
         const own: Record<'urls' | 'dropped', string[]> = { urls: [], dropped: [] };
         for (const found of group.members()) {
           const draft = new LabelDraft(found, defaults);
-          const [given, kept] = [urlOf(draft), this.#relabel(draft)];
+          const given = urlOf(draft);
+          const kept = this.#relabel(draft);
           if (kept && isValid(kept)) own.urls.push(urlOf(kept));
           else if (dropped.size + own.dropped.length < droppedShownMax) own.dropped.push(maskedUrl(given));
           yield;

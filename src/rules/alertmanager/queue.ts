@@ -82,7 +82,8 @@ export class AlertQueue {
   ): Promise<boolean> {
     const { alertsMax = 10_000 } = this.#ports;
     const { promise, resolve } = Promise.withResolvers<boolean>();
-    let [openCount, areTaken] = [notices.size, true];
+    let openCount = notices.size;
+    let areTaken = true;
     const end = (isTaken: boolean): void => {
       areTaken &&= isTaken;
       if (--openCount === 0) resolve(areTaken);
@@ -115,10 +116,12 @@ export class AlertQueue {
   }
 
   #takeBatch(): ReturnType<WaitingAlerts['takeTurn']> {
-    let [count, length] = [0, 0];
+    let count = 0;
+    let length = 0;
     return this.#waiting.takeTurn(({ notice }) => {
       if (count === requestAlertsMax || length >= requestLengthUsual) return false;
-      [count, length] = [count + 1, length + lengthOf(notice)];
+      count = count + 1;
+      length = length + lengthOf(notice);
       return true;
     });
   }

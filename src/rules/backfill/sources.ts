@@ -40,7 +40,8 @@ export const mayOverlap = (some: readonly Matcher[], others: readonly Matcher[])
 /** An expression that has a result if any source has a sample in its time, moved back by `earlierMs`. */
 export function presenceOf(sources: readonly RuleSource[], earlierMs: number): string {
   const each = sources.map(({ matchers, rangeMs, offsetMs }) => {
-    const [selector, offset] = [`{${matchers.join()}}`, `offset ${offsetMs + earlierMs}ms`];
+    const selector = `{${matchers.join()}}`;
+    const offset = `offset ${offsetMs + earlierMs}ms`;
     // Unlike other functions, this one keeps the names, without which two series may be equal.
     return `group(${rangeMs > 0 ? `last_over_time(${selector}[${rangeMs}ms] ${offset})` : `${selector} ${offset}`})`;
   });

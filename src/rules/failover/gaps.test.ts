@@ -9,11 +9,9 @@ import { afterPause, afterRead, type RunnerHealth, unproven } from './health.ts'
 
 const since = (second: number): RunnerHealth => ({ state: 'healthy', sinceMs: second * secondMs });
 const unbroken: RunnerHealth = { state: 'unbroken' };
-const [failed, left, early] = [
-  { stage: 'failed', rank: 0 },
-  { stage: 'left', rank: 0 },
-  { stage: 'early', rank: 0 },
-] as const;
+const failed = { stage: 'failed', rank: 0 } as const;
+const left = { stage: 'left', rank: 0 } as const;
+const early = { stage: 'early', rank: 0 } as const;
 const textOf = (gaps: readonly ProgressGap[]): string =>
   gaps.map(({ fromMs, untilMs }) => `${fromMs / secondMs}-${untilMs / secondMs}`).join();
 

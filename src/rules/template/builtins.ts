@@ -75,7 +75,8 @@ const incompatible = (a: GoValue, b: GoValue): never =>
   fail(`incompatible types for comparison: ${typeName(a)} and ${typeName(b)}`);
 
 function isEqual(a: GoValue, b: GoValue): boolean {
-  const [left, right] = [comparedOf(a), comparedOf(b)];
+  const left = comparedOf(a);
+  const right = comparedOf(b);
   if (left === undefined || right === undefined) return left === right;
   if (typeof left !== typeof right) incompatible(a, b);
   if (partsOf(right).entries ?? partsOf(right).items)
@@ -84,7 +85,8 @@ function isEqual(a: GoValue, b: GoValue): boolean {
 }
 
 function isLess(a: GoValue, b: GoValue): boolean {
-  const [left, right] = [comparedOf(a), comparedOf(b)];
+  const left = comparedOf(a);
+  const right = comparedOf(b);
   const isOrdered = (value: GoValue): boolean => value !== undefined && typeof value !== 'object';
   if (isOrdered(left) && isOrdered(right) && typeof left !== typeof right) incompatible(a, b);
   if (!isOrdered(left) || !isOrdered(right) || typeof left === 'boolean') fail('invalid type for comparison');

@@ -133,7 +133,8 @@ class Execution {
       this.#template.defined.get(call.name) ?? this.#fail(`template ${quoteGoText(call.name)} not defined`);
     const value = call.pipeline && this.#pipeline(call.pipeline, dot);
     const outer = [this.#variables, this.#running] as const;
-    [this.#variables, this.#running] = [[['$', value]], call.name];
+    this.#variables = [['$', value]];
+    this.#running = call.name;
     this.#walk(statements, value);
     [this.#variables, this.#running] = outer;
   }

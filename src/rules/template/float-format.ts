@@ -16,7 +16,8 @@ function shortest(value: number): Decimal {
 }
 
 function exact(value: number): Decimal {
-  let [whole, doublingsCount] = [value, 0];
+  let whole = value;
+  let doublingsCount = 0;
   for (; !Number.isInteger(whole); doublingsCount++) whole *= 2;
   const digits = String(BigInt(whole) * 5n ** BigInt(doublingsCount));
   return decimal(digits, digits.length - doublingsCount);
@@ -25,7 +26,8 @@ function exact(value: number): Decimal {
 function rounded({ digits, point }: Decimal, count: number): Decimal {
   if (count >= digits.length) return { digits, point };
   if (count < 0) return decimal('', 0);
-  const [kept, rest] = [BigInt(digits.slice(0, count)), digits.slice(count)];
+  const kept = BigInt(digits.slice(0, count));
+  const rest = digits.slice(count);
   const isUp = rest > '5' || (rest === '5' && kept % 2n === 1n);
   const result = String(isUp ? kept + 1n : kept);
   return decimal(result, point + result.length - count);
@@ -46,7 +48,8 @@ function fixed({ digits, point }: Decimal, decimalsCount: number, hasPoint: bool
 /** `isSharp`: the flag #, which keeps the point, and the zeros at the end of %g. */
 export function magnitudeText(value: number, verb: string, precision: number | undefined, isSharp: boolean): string {
   if (verb !== 'g') {
-    const [all, count] = [exact(value), precision ?? 6];
+    const all = exact(value);
+    const count = precision ?? 6;
     return verb === 'e'
       ? withExponent(rounded(all, count + 1), count, isSharp)
       : fixed(rounded(all, all.point + count), count, isSharp);

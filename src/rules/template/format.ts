@@ -156,7 +156,8 @@ const directive =
   /%([-+# 0]*)(?:\[(\d+)\](?=\*))?(\*|\d+)?(?:\.(?=[^])(?:\[(\d+)\](?=\*))?(\*|\d*))?(?:\[(\d+(?=\])|)(?:[^\]]*\]|\d*))?([^]?)/gu;
 
 export function printf(format: string, values: readonly GoValue[]): string {
-  let [next, length] = [0, 0];
+  let next = 0;
+  let length = 0;
   let isReordered = false;
   const replace = (_all: string, ...parts: (string | undefined)[]): string => {
     const [given = '', widthIndex, widthText, precisionIndex, precisionText, index, letter] = parts;

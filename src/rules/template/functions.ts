@@ -74,7 +74,8 @@ const brief = (value: number): string => printf('%.4g', [value]);
 
 /** Divides by `base` for as long as that is possible, and there are `prefixes`. */
 function reduced(value: number, base: number, prefixes: string, suffix = ''): string {
-  let [rest, count] = [value, 0];
+  let rest = value;
+  let count = 0;
   for (; Math.abs(rest) >= base && count < prefixes.length; count++) rest /= base;
   return count === 0 ? brief(rest) : `${brief(rest)}${prefixes[count - 1]}${suffix}`;
 }
@@ -83,7 +84,8 @@ function humanize(value: number): string {
   if (value === 0 || !Number.isFinite(value)) return brief(value);
   if (Math.abs(value) >= 1) return reduced(value, 1000, 'kMGTPEZY');
   const prefixes = 'munpfazy';
-  let [rest, count] = [value, 0];
+  let rest = value;
+  let count = 0;
   for (; Math.abs(rest) < 1 && count < prefixes.length; count++) rest *= 1000;
   return `${brief(rest)}${prefixes[count - 1]}`;
 }
@@ -128,9 +130,12 @@ function compiledForReplacing(text: string): RE2JS {
 function replaceAll([text, replacement, whole]: readonly [string, string, string]): string {
   const pattern = compiledForReplacing(text);
   const match = pattern.matcher(whole);
-  let [result, endOfLast, isFirst] = ['', 0, true];
+  let result = '';
+  let endOfLast = 0;
+  let isFirst = true;
   for (let from = 0; from <= whole.length && match.find(from); isFirst = false) {
-    const [start, end] = [match.start(), match.end()];
+    const start = match.start();
+    const end = match.end();
     // An empty match directly after another one does not count.
     result +=
       whole.slice(endOfLast, start) +

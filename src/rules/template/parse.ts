@@ -102,7 +102,8 @@ class TemplateParser {
   #nested<Result>(parse: () => Result, variables = [...this.#variables], isInLoop = this.#isInLoop): Result {
     if (++this.#depth > depthMax) this.#fail(`it is nested more than ${depthMax} times`);
     const outer = [this.#variables, this.#isInLoop] as const;
-    [this.#variables, this.#isInLoop] = [variables, isInLoop];
+    this.#variables = variables;
+    this.#isInLoop = isInLoop;
     const result = parse();
     [this.#variables, this.#isInLoop] = outer;
     this.#depth--;

@@ -1,7 +1,10 @@
 // Go's time.Time and time.Duration in templates. Both count nanoseconds, and times are in UTC.
 import { type GoFunction, goFunction, type GoObject, type GoValue } from './values.ts';
 
-const [msNs, secondNs, minuteNs, hourNs] = [10n ** 6n, 10n ** 9n, 60n * 10n ** 9n, 3600n * 10n ** 9n];
+const msNs = 10n ** 6n;
+const secondNs = 10n ** 9n;
+const minuteNs = 60n * 10n ** 9n;
+const hourNs = 3600n * 10n ** 9n;
 const months = 'January February March April May June July August September October November December'.split(' ');
 const weekdays = 'Sunday Monday Tuesday Wednesday Thursday Friday Saturday'.split(' ');
 
@@ -55,11 +58,15 @@ const layoutParts =
 /** A layout of Go shows how the time Mon Jan 2 15:04:05 MST 2006 would be written. */
 function formatTime(ns: bigint, layout: string): string {
   const date = dateOf(ns);
-  const [year, month, day, hour] = [date.getUTCFullYear(), date.getUTCMonth(), date.getUTCDate(), date.getUTCHours()];
+  const year = date.getUTCFullYear();
+  const month = date.getUTCMonth();
+  const day = date.getUTCDate();
+  const hour = date.getUTCHours();
   const numbers = [month + 1, day, hour % 12 || 12, date.getUTCMinutes(), date.getUTCSeconds(), year % 100];
   const pad = (number: number | undefined, width: number, filler = '0'): string =>
     String(number).padStart(width, filler);
-  const [monthName = '', weekday = ''] = [months[month], weekdays[date.getUTCDay()]];
+  const monthName = months[month] ?? '';
+  const weekday = weekdays[date.getUTCDay()] ?? '';
   const named: Readonly<Record<string, string>> = {
     January: monthName,
     Jan: monthName.slice(0, 3),

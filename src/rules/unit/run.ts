@@ -221,7 +221,8 @@ class UnitRun {
     if (!result || result instanceof Error) return fail(`: ${result?.message}`);
     const inOrder = (samples: readonly ComparedSample[]): ComparedSample[] =>
       samples.toSorted((a, b) => Labels.compare(a.labels, b.labels));
-    const [expected, found] = [inOrder(wanted), inOrder(result.samples)];
+    const expected = inOrder(wanted);
+    const found = inOrder(result.samples);
     const areEqual =
       expected.length === found.length &&
       expected.every((sample, i) => this.#isEqual(sample, found[i] as ComparedSample));

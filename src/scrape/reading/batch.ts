@@ -79,7 +79,8 @@ export class ScrapeBatch {
 
   /** For forwarding. `up` joins the last chunk, because alone it would cost nearly as much as one. */
   packedCopies(): Uint8Array[] {
-    const [last, { up }] = [this.chunks.at(-1), this];
+    const last = this.chunks.at(-1);
+    const { up } = this;
     if (!up) return this.chunks.map((chunk) => chunk.packedCopy());
     const joined = Buffer.concat(last ? [last.request, up] : [up]);
     const copies = [...this.chunks.slice(0, -1).map((chunk) => chunk.packedCopy()), packRequest(joined)];

@@ -27,15 +27,14 @@ for (const [stream, format] of (['text', 'openmetrics', 'protobuf'] as const).en
     const random = testRandom(stream + 1);
     const outcomes = new Set<boolean>();
     for (let round = 0; round < 12; round++) {
-      const [exporter, read] = [new RandomExporter(random, 't', 1e12, format), readingOf(randomJob(random))];
+      const exporter = new RandomExporter(random, 't', 1e12, format);
+      const read = readingOf(randomJob(random));
       const { layout } = await read(exporter.next(), undefined, contentTypes[format]);
       for (let count = 0; count < 15; count++) {
         const whole = exporter.next();
         const answer = count % 4 === 0 ? whole : damaged(random, whole);
-        const [fresh, known] = [
-          await read(answer, undefined, contentTypes[format]),
-          await read(answer, layout, contentTypes[format]),
-        ];
+        const fresh = await read(answer, undefined, contentTypes[format]);
+        const known = await read(answer, layout, contentTypes[format]);
         const values = known.samples.filter(({ value }) => value !== 'stale');
         assert.equal(known.failure, fresh.failure, String(answer));
         if (typesWithBounds(answer) === typesWithBounds(whole))

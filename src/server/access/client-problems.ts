@@ -20,7 +20,8 @@ const causeOf = (reason: string): string => (reason.split(/; |\. /, 1)[0] ?? '')
 /** Behind a proxy, all clients have its address. */
 function clientText(request: HttpRequest, user: string): string {
   const { clientIP, headers } = summarizeSender(request);
-  const [program, behind] = [headers['User-Agent']?.split(' ', 1)[0], headers['X-Forwarded-For']];
+  const program = headers['User-Agent']?.split(' ', 1)[0];
+  const behind = headers['X-Forwarded-For'];
   const who = [user, program].filter(Boolean).join(' with ');
   return `${who && `${who} at `}${clientIP}${behind ? ` for ${behind}` : ''}`;
 }

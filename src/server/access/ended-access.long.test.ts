@@ -39,7 +39,8 @@ test('a revocation ends the deletes and writes that are still arriving, and a re
   t.after(() => node.close());
   await node.ready;
   const script = bearer(await newToken(url, key, 'script', '--role=admin'));
-  const [random, endMs] = [new SeededRandom(1), Date.now()];
+  const random = new SeededRandom(1);
+  const endMs = Date.now();
   const timestampsMs = Array.from({ length: 10_000 }, (_, i) => endMs - 1e6 + i * 100);
   const seriesOf = (host: number) =>
     writeBody([
@@ -87,7 +88,8 @@ test('a member that returns asks the others before a stored token counts, but sh
   t.after(() => cluster.close());
   await cluster.ready();
   const tokenOf = async (name: string) => bearer(await newToken(cluster.at(0).url, key, name, '--role=admin'));
-  const [revoked, kept] = [await tokenOf('revoked'), await tokenOf('kept')];
+  const revoked = await tokenOf('revoked');
+  const kept = await tokenOf('kept');
   await cluster.at(2).node.close();
   await tokenCommand(cluster.at(0).url, key, 'revoke', 'revoked');
   const created = await tokenOf('created');

@@ -7,7 +7,8 @@ import type { HttpRequest } from '../../ports/index.ts';
 import { RefusalLog } from './refusal-log.ts';
 
 test('a flood of refusals has a bounded number of lines, which count all of it and hide no other client', async () => {
-  const [clock, log] = [new SimClock(0), new TestLog()];
+  const clock = new SimClock(0);
+  const log = new TestLog();
   const refusals = new RefusalLog(clock, log);
   const refuse = (clientAddress: string): void =>
     refusals.note({ clientAddress, path: '/login', header: () => undefined } as unknown as HttpRequest, {

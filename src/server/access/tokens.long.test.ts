@@ -34,7 +34,8 @@ const statusWith = async (url: string, headers: object): Promise<number> =>
 test('a token is created once, works in three ways, and ends with its revocation', async (t) => {
   const { url, log } = await start(t, undefined, { 'key-file': key, 'http-admin': 'off' });
   const run = (...words: string[]): Promise<string> => tokenCommand(url, key, ...words);
-  const [file, other] = [beside('grafana.token'), beside('other.token')];
+  const file = beside('grafana.token');
+  const other = beside('other.token');
   await run('create', 'grafana', '--role=read', `--output=${file}`);
   const token = readFileSync(file, 'utf8');
   assert.match(token, /^timbala_[\da-f]{64}$/);
@@ -99,7 +100,8 @@ test('the credential of the key holds for five minutes in both directions, and e
     const { url } = await start(t, undefined, { 'key-file': key }, undefined, offsetMinutes * minuteMs);
     assert.equal(await statusWith(url, keyHeaders(key)), status);
   }
-  const [rotated, next] = [beside('rotated'), newKeyFile()];
+  const rotated = beside('rotated');
+  const next = newKeyFile();
   writeFileSync(rotated, `${readFileSync(next, 'utf8')}\n${readFileSync(key, 'utf8')}`);
   const { node, url } = await start(t, undefined, { 'key-file': rotated });
   const statuses = (): Promise<number[]> => Promise.all([key, next].map((each) => statusWith(url, keyHeaders(each))));
@@ -185,7 +187,8 @@ test('a token counts with what its file has added, and a password does not', asy
 });
 
 test('the hash of an empty secret admits nobody, Status names it, and the key or an edit lets the admin in again', async (t) => {
-  const [file, blanks] = [beside('blank.yml'), ['', '\n', ' ']];
+  const file = beside('blank.yml');
+  const blanks = ['', '\n', ' '];
   const tokens = blanks.map((blank, index) => ({ name: `blank-${index}`, sha256: sha256(blank), roles: ['admin'] }));
   writeFileSync(file, JSON.stringify({ basic_auth_users: { alice: hashSync('', 4) }, timbala: { tokens } }));
   const { node, url } = await start(t, undefined, { 'key-file': key, 'web-config-file': file });

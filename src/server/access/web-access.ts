@@ -145,7 +145,9 @@ export class WebAccess {
   }
 
   logInControl(origins: Origins, node: NodeConfig): LogInControl {
-    const [{ gate }, { browsers }, { externalUrl }] = [this, this.gate, node];
+    const { gate } = this;
+    const { browsers } = this.gate;
+    const { externalUrl } = node;
     const isSecure = this.tls !== undefined || externalUrl?.protocol === 'https:';
     const site = { url: externalUrl && new URL(externalUrl.href.replace(/\/*$/, '/')), isSecure };
     // A browser that comes by HTTP, past the proxy that ends TLS, would ignore a secure cookie.

@@ -47,7 +47,8 @@ export class SingleIdentity {
 
   /** For a member. Undefined unless the files prove that this very directory has the id. Writes nothing, and throws as `current` does. */
   former(): FormerNode | undefined {
-    const [bytes, noted] = [this.#files.load(stateFiles.backupId.name), this.#load()];
+    const bytes = this.#files.load(stateFiles.backupId.name);
+    const noted = this.#load();
     const isOriginal = bytes && noted?.id === utf8Text(bytes) && noted.directory === this.#disk.identity();
     return isOriginal ? { id: noted.id, runsCount: noted.runsCount } : undefined;
   }

@@ -201,7 +201,8 @@ export class BucketService implements NodeFeature<BucketSection | undefined> {
 
   /** Throws if the first range can't be read. Others may be missing in the result. */
   async #getAll(ranges: readonly KeyedRange[]): Promise<readonly (Uint8Array | undefined)[]> {
-    const [section, first] = [this.#section, ranges[0] as KeyedRange];
+    const section = this.#section;
+    const first = ranges[0] as KeyedRange;
     if (this.#away) {
       this.#away.range = first;
       throw new TimbalaError('BUCKET_UNAVAILABLE', this.#away.reason);

@@ -6,7 +6,8 @@ import { TestLog } from '../../../test/fixtures/server/node.ts';
 import { FormingLog } from './forming-log.ts';
 
 function begin() {
-  const [world, log] = [new SimWorld(1), new TestLog()];
+  const world = new SimWorld(1);
+  const log = new TestLog();
   const counts = () => ({ info: log.infos.length, warn: log.lines.length });
   return { world, counts, forming: new FormingLog({ clock: world.clock, log }) };
 }

@@ -67,7 +67,8 @@ export class PeerProtection {
     await network.protect({ keys, certificates: read?.texts, allowsPlain: this.#allowsPlain });
     if (read !== this.#inUse)
       for (const reason of read?.own.doubts ?? []) log.warn('peer-certificate-doubtful', { reason });
-    [this.#keys, this.#inUse] = [keys, read];
+    this.#keys = keys;
+    this.#inUse = read;
   }
 
   /** The one with which this node connects. Undefined without --key-file. */

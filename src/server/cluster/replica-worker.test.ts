@@ -15,7 +15,8 @@ import { ReplicaWorker } from './replica-worker.ts';
 
 const selection = { fromMs: 0, toMs: 9, wanted: Uint8Array.of() };
 /** The byte in the frames of each worker. */
-const [ofReplica, ofLent] = [1, 2];
+const ofReplica = 1;
+const ofLent = 2;
 
 function stage() {
   const loans = { hasNoMemory: false };

@@ -10,7 +10,9 @@ import { dayMs, type ErrorCode, errorMessage, hourMs, minuteMs, secondMs } from 
 import type { Clock, Log, LogFields, Workers } from '../../ports/index.ts';
 
 /** The problem ends after such a pause without a failure. So each is longer than the time between two attempts of its work. */
-const [shortMs, mediumMs, longMs] = [minuteMs, 5 * minuteMs, 3 * hourMs];
+const shortMs = minuteMs;
+const mediumMs = 5 * minuteMs;
+const longMs = 3 * hourMs;
 
 /** By log event: the work, and its pause. */
 export const watchedWork: ReadonlyMap<string, readonly [work: string, pauseMs: number]> = new Map([

@@ -150,7 +150,8 @@ class Watcher<Config> implements WatchedFile<Config> {
     const done = this.#turns.then(work);
     this.#turns = done.catch((error: unknown) => {
       reportIfBug(error);
-      const [reason, before] = [errorMessage(error), this.mistake && errorMessage(this.mistake)];
+      const reason = errorMessage(error);
+      const before = this.mistake && errorMessage(this.mistake);
       this.mistake = error;
       if (isLasting?.(error)) this.#pending = undefined;
       if (reason !== before) onMistake({ reason, consequence: 'the previous configuration stays in effect' });

@@ -42,7 +42,8 @@ export async function checkNodeFile<Settings extends KnownSettings>(
   file: NodeFile<Settings>,
   { settingChecks, readRuleFiles }: FileChecks,
 ): Promise<CheckedFile<Settings>> {
-  const [source, { settings, declined, lines }] = [sourceOf(file), file];
+  const source = sourceOf(file);
+  const { settings, declined, lines } = file;
   const { ruleFiles, global } = settings.rules;
   const documents = {
     global: documentsOf(globalName, global),

@@ -134,7 +134,9 @@ test('limits that were set by a command stay, whatever the file lacks', async ()
 
 test('in a cluster the removal is a change like any other, and a member that never had limits removes none', async () => {
   const cluster: Host[] = [];
-  const [a, b, c] = [new Host(cluster), new Host(cluster), new Host(cluster)];
+  const a = new Host(cluster);
+  const b = new Host(cluster);
+  const c = new Host(cluster);
   for (const host of [a, b]) await host.start(limits);
   await c.start('{}');
   await c.set('global: {}');

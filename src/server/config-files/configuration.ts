@@ -157,7 +157,8 @@ export class NodeConfiguration<Settings extends KnownSettings = KnownSettings> {
       });
     } else {
       const { settings, ignored, notes } = file;
-      const [{ backup }, { ruleFiles = [] }] = [settings, settings.rules];
+      const { backup } = settings;
+      const { ruleFiles = [] } = settings.rules;
       log.info('config-read', {
         path,
         makesBackups: backup !== undefined,
@@ -186,7 +187,8 @@ export class NodeConfiguration<Settings extends KnownSettings = KnownSettings> {
     await apply(file.settings);
     for (const reason of file.warnings)
       if (!this.#inForce?.warnings.includes(reason)) this.#ports.log.warn('config-doubtful', { reason });
-    [this.#inForce, this.#refusal] = [file, ''];
+    this.#inForce = file;
+    this.#refusal = '';
     documents.sources.setOwn(file.lines && { ...file.lines, limitsText: limits?.[0]?.text });
     await this.#sections.follow(file.guards, [...file.declined, ...(this.#options.declined ?? [])]);
     await documents.setFiles({

@@ -10,7 +10,8 @@ import { offeredLine } from './offered-line.ts';
 const parsed = (text: string) => parseNodeFile('c.yml', { ...filesOf({ 'c.yml': text }), checkTls() {} });
 
 function pasted(text: string, { line, where }: OfferedLine): string {
-  const [lines, index] = [text.split('\n'), Number(/line (\d+)$/.exec(where)?.[1] ?? 1) - 1];
+  const lines = text.split('\n');
+  const index = Number(/line (\d+)$/.exec(where)?.[1] ?? 1) - 1;
   if (where.startsWith('at the end')) return `${text}\n${line}`;
   if (where.startsWith('into the section')) return lines.toSpliced(index + 1, 0, line).join('\n');
   if (where.startsWith('in place of')) return lines.with(index, line).join('\n');

@@ -16,7 +16,8 @@ export function offeredLine(
   const entry = isInner ? `${inner}: ${value}` : `${top}: ${inner === undefined ? value : `{${inner}: ${value}}`}`;
   if (!file) return { line: entry, where: 'into a configuration file, and start the node with --config-file=FILE' };
 
-  const [{ lines, indents }, section] = [file, isInner ? top : ''];
+  const { lines, indents } = file;
+  const section = isInner ? top : '';
   const indent = indents[section] ?? 0;
   const line = indent === 'braces' ? entry : ' '.repeat(indent) + entry;
   if (hasEntry(lines, keys))

@@ -10,7 +10,8 @@ export type ShownFile = Readonly<Record<string, unknown>> & { readonly global: o
 
 /** Nobody has checked what an ignored entry holds, so only its name is shown. */
 export function shownFile(known: FileSections, file: NodeFile): ShownFile {
-  const [source, { ignored }] = [sourceOf(file), file];
+  const source = sourceOf(file);
+  const { ignored } = file;
   const { read = [], unread = [] } = Object.groupBy(entriesOf(source.valueAt(['global'])), ([key]) =>
     Object.hasOwn(keysAt(known, 'global'), key) ? 'read' : 'unread',
   );

@@ -6,7 +6,8 @@ import type { ResultOrder } from '../../rules/index.ts';
 import { HeldResults } from './held-results.ts';
 
 function start(bytesMax = 100 * kib) {
-  const [clock, passed] = [new SimClock(0), [] as string[]];
+  const clock = new SimClock(0);
+  const passed = [] as string[];
   const held = new HeldResults(clock, bytesMax, ({ order }) => passed.push(`${order?.kind} ${order?.timeMs}`));
   const write = (kind: ResultOrder['kind'], timesMs: readonly number[], group = 'a'): void => {
     for (const timeMs of timesMs) {

@@ -43,7 +43,8 @@ function causeOf({ reason, formerEntry, formerMember }: ForwardGap): string {
 
 function gapProblem(gap: ForwardGap, { pushed }: EntryReport, rejection: string | undefined, path: string): Problem {
   const { entry, reason, selectors } = gap;
-  const [start, end] = [timeText(gap.fromMs), timeText(gap.toMs + secondMs)];
+  const start = timeText(gap.fromMs);
+  const end = timeText(gap.toMs + secondMs);
   const cause = causeOf(gap);
   const detail = reason === 'rejected' && rejection ? `. Its last rejection: ${rejection}` : '';
   const remedy = [

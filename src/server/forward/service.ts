@@ -249,7 +249,8 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
       counts[isFromTimbala ? 'from_timbala' : 'pushed'] += outcome.written.samples + outcome.written.histograms;
     }
     if (isFromTimbala || lengthBytes === 0 || !this.tenants.includes(pushedTenant(tenant))) return;
-    const [{ oldestMs, newestMs }, queuedMs] = [outcome, this.#nowMs];
+    const { oldestMs, newestMs } = outcome;
+    const queuedMs = this.#nowMs;
     const times = oldestMs <= newestMs ? { fromMs: oldestMs, toMs: newestMs } : { fromMs: queuedMs, toMs: queuedMs };
     const batch = { tenant, queuedMs, pushed: { version, times } };
     if (this.#room.hasRoom('pushed') && lengthBytes <= pushedBodyBytesMax)
@@ -284,7 +285,8 @@ export class ForwardService implements NodeFeature<ForwardSettings>, ForwardInta
 
   async #handOver(): Promise<void> {
     this.#timer?.cancel();
-    [this.#timer, this.#isHandOverDue] = [undefined, false];
+    this.#timer = undefined;
+    this.#isHandOverDue = false;
     if (!this.#worker || this.#room.isEmpty) return;
     const { batches, lost } = this.#room.takeAll();
     try {

@@ -49,7 +49,8 @@ export class WaitingRoom {
 
   takeAll(): { readonly batches: readonly ArrivingBatch[]; readonly lost: readonly LostBatches[] } {
     const all = { batches: this.#batches, lost: [...this.#lost.values()] };
-    [this.#batches, this.#bytes] = [[], { own: 0, pushed: 0 }];
+    this.#batches = [];
+    this.#bytes = { own: 0, pushed: 0 };
     this.#lost.clear();
     return all;
   }

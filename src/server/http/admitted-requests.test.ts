@@ -46,7 +46,8 @@ const usual = {
 async function outcomeOf(change: Change): Promise<string> {
   const configOf = ({ users, roles, tokens }: Required<Change>) =>
     parseWebConfig(JSON.stringify({ basic_auth_users: users, timbala: { roles, tokens } }), 'web.yml', String);
-  const [clock, workers] = [new SimClock(0), new InlineWorkers({} as ThreadPorts)];
+  const clock = new SimClock(0);
+  const workers = new InlineWorkers({} as ThreadPorts);
   const spawned = mock.method(workers, 'spawn');
   const ports = {
     clock,

@@ -81,8 +81,10 @@ export class GeneratedFolder {
       if (!this.#good && keptBase64) await this.#parse(keptBase64).catch(reportIfBug);
     }
     const { writtenLabels = [], intervals = noIntervals, hasRemoteWrite = false, base64 } = this.#good ?? {};
-    const [jobs, alertmanagers] = [await this.#usableJobs(rejected), await this.#readAlerting(files, rejected)];
-    const [labels, warnings] = [filledLabels(writtenLabels, this.#ports.files.variable), this.#warnings()];
+    const jobs = await this.#usableJobs(rejected);
+    const alertmanagers = await this.#readAlerting(files, rejected);
+    const labels = filledLabels(writtenLabels, this.#ports.files.variable);
+    const warnings = this.#warnings();
     return { jobs, alertmanagers, rules, rejected, warnings, mistake, ...labels, intervals, hasRemoteWrite, base64 };
   }
 
@@ -173,7 +175,8 @@ export class GeneratedFolder {
     for (const name of names) {
       try {
         const path = `${this.#confinement.folder}/rules/${name}`;
-        const [text, known] = [await files.readText(path), before.get(name)];
+        const text = await files.readText(path);
+        const known = before.get(name);
         const groups =
           known?.text === text
             ? known.groups

@@ -88,7 +88,8 @@ test('a member whose files no longer change does not win against the majority', 
 
 test('a file that is bad or briefly away keeps its groups, but an object that is made again has them once', async () => {
   const { mount } = cluster('a');
-  const [first, second] = [ruleFileName('x', 1), ruleFileName('x', 2)];
+  const first = ruleFileName('x', 1);
+  const second = ruleFileName('x', 2);
   await mount('a', { [first]: 'x1', y: 'y1' });
   assert.equal(await mount('a', { [first]: '', y: 'y2' }, 20 * minuteMs), 'x1 y2');
   assert.equal(await mount('a', 'unknown', 20 * minuteMs), 'x1 y2');

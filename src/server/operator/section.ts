@@ -17,7 +17,8 @@ export const operatorSection: FileSection<Confinement | undefined> = {
     const given = own('prometheus_operator', timbala.prometheus_operator);
     const directories = own('prometheus_operator_directories', timbala.prometheus_operator_directories);
     if (!given) return undefined;
-    const [folder, furtherFolders] = [beside(path, given), directories.map((each) => resolve(each))];
+    const folder = beside(path, given);
+    const furtherFolders = directories.map((each) => resolve(each));
     for (const secret of [resolve(path), resolve(folder, 'config/prometheus.yaml.gz'), '/proc/self/environ']) {
       const index = furtherFolders.findIndex((each) => secret.startsWith(join(each, sep)));
       if (index < 0) continue;

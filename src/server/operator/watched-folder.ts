@@ -23,7 +23,8 @@ export async function watchFolder(
   take: (settings: GeneratedSettings) => Promise<void>,
   signal: AbortSignal,
 ): Promise<() => Promise<void>> {
-  const [state, { name }] = [new StateFiles(disk, () => undefined, '.'), stateFiles.generatedConfig];
+  const state = new StateFiles(disk, () => undefined, '.');
+  const { name } = stateFiles.generatedConfig;
   const warn = (error: unknown): void =>
     reportIfBug(error) ?? log.warn('generated-config-not-kept', { reason: errorMessage(error) });
   let keptBase64: string | undefined;

@@ -8,7 +8,8 @@ import { LineFile } from './line-file.ts';
 const lineOf = (text: string) => ({ length: text.length, text: () => text });
 
 function fileWith(write: (bytes: Uint8Array) => Promise<number>) {
-  const [lost, clock] = [{ count: 0 }, new SimClock(0)];
+  const lost = { count: 0 };
+  const clock = new SimClock(0);
   const openAppended = async () => ({ write, close: async () => {} });
   return {
     lost,
@@ -18,11 +19,13 @@ function fileWith(write: (bytes: Uint8Array) => Promise<number>) {
 }
 
 test('a disk that fills within a line loses that line and the next, and later ones are whole', async () => {
-  let [text, room] = ['', 6];
+  let text = '';
+  let room = 6;
   const { file, lost } = fileWith(async (bytes) => {
     if (room === 0) throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
     const taken = bytes.subarray(0, room);
-    [text, room] = [text + Buffer.from(taken).toString(), room - taken.length];
+    text = text + Buffer.from(taken).toString();
+    room = room - taken.length;
     return taken.length;
   });
   await file.reopen('log');

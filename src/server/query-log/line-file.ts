@@ -81,13 +81,17 @@ export class LineFile {
   }
 
   async #turn(): Promise<void> {
-    const [next, lines] = [this.#next, this.#waiting];
-    [this.#next, this.#waiting, this.#waitingLength] = [undefined, [], 0];
+    const next = this.#next;
+    const lines = this.#waiting;
+    this.#next = undefined;
+    this.#waiting = [];
+    this.#waitingLength = 0;
     this.#batchMs = this.#ports.clock.monotonicMs();
     if (lines.length > 0) await this.#write(lines.map((line) => line.text()));
     if (!next) return;
     await this.#file?.close().catch(reportIfBug);
-    [this.#path, this.#file] = [next.path, undefined];
+    this.#path = next.path;
+    this.#file = undefined;
     await this.#write([]);
   }
 

@@ -111,7 +111,8 @@ export class QueryLog implements NodeFeature<string | undefined>, ReadObserver {
   /** For a route that reads samples without a query worker. */
   logging(handler: HttpHandler): HttpHandler {
     return async (request) => {
-      const [receivedMs, arrivedMs] = [this.#clock.nowMs(), this.#clock.monotonicMs()];
+      const receivedMs = this.#clock.nowMs();
+      const arrivedMs = this.#clock.monotonicMs();
       let error: ApiError | undefined;
       try {
         return await handler(request);

@@ -323,7 +323,8 @@ function markComputing(called: { readonly call: QueryCall } | undefined): void {
 
 test('if a worker runs out of memory, the query that it computed gets 422, and the others run in the next worker', async () => {
   const { pool, workers, log, clock } = newPool();
-  const [innocent, guilty] = [pool.answer(request(), 'query'), pool.answer(request(), 'query')];
+  const innocent = pool.answer(request(), 'query');
+  const guilty = pool.answer(request(), 'query');
   await settle();
   markComputing(workers.all[0]?.calls[1]);
   workers.all[0]?.end(noHeap);

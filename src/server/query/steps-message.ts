@@ -39,7 +39,8 @@ export function transferSteps(message: StepsMessage): Transferred<StepsMessage> 
 export function unpackSteps(message: StepsMessage): EvaluatedSteps {
   const { labelPairsJson, ends, timestampsStarts, timestampsMs, values, histograms, ...rest } = message;
   const series = (JSON.parse(labelPairsJson) as string[][]).map((pairs, index) => {
-    const [from, to] = [ends[index - 1] ?? 0, ends[index] ?? 0];
+    const from = ends[index - 1] ?? 0;
+    const to = ends[index] ?? 0;
     const start = timestampsStarts[index] ?? 0;
     return {
       labels: new Labels(pairs),

@@ -84,7 +84,9 @@ export class TypedCalls {
     const { clock } = this.#host;
     const batch = await this.#openBatch(call);
     const results: Outcome[] = [];
-    let [bytes, usedMs, pausedMs] = [0, 0, clock.monotonicMs()];
+    let bytes = 0;
+    let usedMs = 0;
+    let pausedMs = clock.monotonicMs();
     try {
       for (const query of call.queries) {
         if (clock.monotonicMs() - pausedMs > sliceMs) pausedMs = await sleep(clock, 0).then(() => clock.monotonicMs());
@@ -136,7 +138,8 @@ export class TypedCalls {
       return prepared && reach ? { query, prepared, reach } : [];
     });
     if (united.length === 0) return undefined;
-    const [session, control] = [this.#host.openSession(call), this.#host.control(call)];
+    const session = this.#host.openSession(call);
+    const control = this.#host.control(call);
     const members = new Map<TypedQuery, { prepared: PreparedQuery; selections: Selection[] }>();
     const close = (): void => {
       members.clear();

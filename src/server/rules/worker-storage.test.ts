@@ -15,7 +15,8 @@ test('a read of one copy names the series as it is stored, because its tenant de
     named.push(...queries.map(({ oneCopyOf }) => oneCopyOf));
     return [{ error: 'no storage' }];
   };
-  const [worker] = [new RpcPeer<RulesListener>(near), new RpcPeer(far, { query })];
+  const worker = new RpcPeer<RulesListener>(near);
+  void new RpcPeer(far, { query });
   for (const [tenant, isOfOneCopy] of [
     ['default', true],
     ['shop', true],

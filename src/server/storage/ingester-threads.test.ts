@@ -18,7 +18,9 @@ test('a thread talks to the ingester, which learns why it has ended', async () =
   const [mainEnd, ingesterEnd] = workers.createChannel();
   const threads = new IngesterThreads(mainEnd, workers, {} as StorageStart);
   const spawn = threadStarter(ingesterEnd, () => workers.createChannel());
-  const [failing, told, left] = [spawn('first'), spawn('second'), spawn('third')];
+  const failing = spawn('first');
+  const told = spawn('second');
+  const left = spawn('third');
   told.channel.post('this');
   assert.equal(await new Promise((resolve) => told.channel.onMessage(resolve)), 'second got this');
   failing.channel.post('fail');

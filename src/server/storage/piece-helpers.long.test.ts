@@ -34,7 +34,8 @@ const partitions = Uint32Array.from({ length: partitionsCount }, (_, partition) 
 const extent = { startMs: meta.startMs, fromMs: meta.startMs, endMs: meta.endMs, partitions };
 
 function stage(onSpawn: (die: () => void) => void = () => {}) {
-  const [clock, errors] = [new SystemClock(), [] as string[]];
+  const clock = new SystemClock();
+  const errors = [] as string[];
   const log = { ...quiet, error: (event: string) => void errors.push(event) };
   const options = {
     disk,

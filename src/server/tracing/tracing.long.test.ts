@@ -67,7 +67,8 @@ test('a collector gets one trace per query with spans of all three nodes, and on
     await cluster.ready();
     const first = cluster.at(0);
     // A node asks for spans only after a connection has shown that the other one can send them.
-    const [write, query] = [traceId('a'), traceId('b')];
+    const write = traceId('a');
+    const query = traceId('b');
     const body = writeBody([oneSample({ __name__: 'traced' }, Date.now(), 1)]);
     const written = await postWrite(first.url, body, { ...writeHeaders, traceparent: traceparent(write) });
     assert.equal(written.status, 204);

@@ -13,7 +13,8 @@ import { UsageService, type UsageServiceOptions } from './service.ts';
 
 const goldenOf = (name: string): string =>
   readFileSync(new URL(`../../../test/golden/usage/${name}.json`, import.meta.url), 'utf8');
-const [ofEarlier, golden] = [goldenOf('record-1'), goldenOf('record-1-arrivals')];
+const ofEarlier = goldenOf('record-1');
+const golden = goldenOf('record-1-arrivals');
 const withRead = (content: string): string => content.replace('["cpu", 20000]', '["cpu", 20001]');
 const unasked = (): never => assert.fail('no report is made');
 

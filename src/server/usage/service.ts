@@ -113,7 +113,8 @@ export class UsageService implements NodeFeature<undefined> {
 
   /** Never rejects. */
   async #look(): Promise<void> {
-    const [exchange, nowMs] = [this.#exchange, this.#options.clock.monotonicMs()];
+    const exchange = this.#exchange;
+    const nowMs = this.#options.clock.monotonicMs();
     const whenDue = async (
       name: 'fetch' | 'dates' | 'survey',
       gapMs: number,

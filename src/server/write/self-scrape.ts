@@ -82,7 +82,8 @@ export class SelfScrape {
     const request = new WriteRequestBuilder();
     const known = this.#labelFields;
     this.#labelFields = new Map();
-    const [timestampsMs, values] = [[timestampMs], new Float64Array(1)];
+    const timestampsMs = [timestampMs];
+    const values = new Float64Array(1);
     const add = (name: string, pairs: readonly string[], value: number): void => {
       const key = `${name}\0${pairs.join('\0')}`;
       const fields = known.get(key) ?? encodeLabelFields(scrapedLabels(name, pairs, this.#target).entries());

@@ -151,7 +151,8 @@ export class SeriesAdmission {
 
   /** Samples and histograms of some rows, as their sender counts them. */
   #countsOf(rows: Iterable<number>): Pick<WrittenCounts, 'samples' | 'histograms'> {
-    let [samples, histograms] = [0, 0];
+    let samples = 0;
+    let histograms = 0;
     for (const row of rows) {
       const ofRow = this.#histograms.get(row);
       samples += this.#floatsCount(row) - (ofRow?.staleCount ?? 0);

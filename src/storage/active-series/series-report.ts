@@ -54,7 +54,8 @@ export function reportOf({ counts, rules, examples }: AdmissionContext, visible:
   const tenants: SeriesUse[] = [];
   for (const tenant of counts.tenants.values()) {
     if (!hasTenant(visible, tenant.name)) continue;
-    let [gainedCount, refusedCount] = [0, 0];
+    let gainedCount = 0;
+    let refusedCount = 0;
     for (const metric of tenant.metrics.values()) {
       gainedCount += metric.gainedCount;
       refusedCount += metric.refusedCount;

@@ -88,7 +88,8 @@ async function fetchKept(
 function runsOf(blocks: readonly BlockPointer[]): Run[] {
   const runs: Run[] = [];
   for (const block of blocks) {
-    const [last, end] = [runs.at(-1), block.offset + block.bytesCount];
+    const last = runs.at(-1);
+    const end = block.offset + block.bytesCount;
     if (last && block.offset - last.end < blockAlignment && end - last.offset <= rangeBytesMax) {
       last.blocks.push(block);
       last.end = end;

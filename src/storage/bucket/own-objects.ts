@@ -126,7 +126,8 @@ export class OwnObjects {
   async #sweepStore(store: string, registrations: ReadonlyMap<string, StoreRegistration>): Promise<RemovedStore> {
     const { objects } = this.#options.bucket;
     const ofOthers = needsOf(registrations);
-    let [removedBytes, keptBytes] = [0, 0];
+    let removedBytes = 0;
+    let keptBytes = 0;
     for await (const { key, sizeBytes } of objects.list(storePrefix(store))) {
       const isNeededHere = this.#neededMs.has(objectsOfKey(key));
       if (isNeededHere && store === this.store) continue;
@@ -151,7 +152,8 @@ export class OwnObjects {
     const needs = needsOf(registrations);
     const stores: StoreInBucket[] = [];
     for (const [store, { node, member, startedMs, isGivenUp = false }] of registrations) {
-      let [sizeBytes, neededBytes] = [0, 0];
+      let sizeBytes = 0;
+      let neededBytes = 0;
       for await (const object of bucket.objects.list(storePrefix(store))) {
         sizeBytes += object.sizeBytes;
         if (needs.has(objectsOfKey(object.key))) neededBytes += object.sizeBytes;

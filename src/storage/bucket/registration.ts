@@ -145,7 +145,8 @@ export class OwnRegistration {
     if (found === 'torn') found = undefined;
     if (found && !tokens.includes(found.token)) {
       const before = this.store;
-      [this.#saved, found] = [this.#newStore(), undefined];
+      this.#saved = this.#newStore();
+      found = undefined;
       log.warn('bucket-store-renewed', { before, store: this.store });
     }
     const needs = [...named].filter((objects) => storeOf(objects) !== this.store).sort();

@@ -54,7 +54,8 @@ test('a series counts once, however the inputs share the series', () => {
 });
 
 test('a merge within the limits is not cut, and the bytes of all inputs count', () => {
-  const [first, second] = [holding(0, 900), holding(0, 900)];
+  const first = holding(0, 900);
+  const second = holding(0, 900);
   assert.equal(cutsOf([first, second], {}).length, 0);
   assert.equal(cutsOf([first, second], { rangeBytesMax: 0.8 * first.sizeBytes }).length, 2);
 });

@@ -18,7 +18,10 @@ const usual = {
 function rewritesOfImport(generationsCount: number, lanesCount: number, speed: number): number {
   const generations = new Map<number, number>();
   let parts: PartEntry[] = [];
-  let [lastId, flushedCount, now, rewritten] = [0, 0, 0, 0];
+  let lastId = 0;
+  let flushedCount = 0;
+  let now = 0;
+  let rewritten = 0;
   const add = (size: number) => parts.push({ ...window, id: ++lastId, samplesCount: size, sizeBytes: size });
   for (;;) {
     for (; flushedCount < Math.min(generationsCount, Math.floor(now)); flushedCount++) {

@@ -81,7 +81,8 @@ suite('merge planning', () => {
   });
 
   test('before that, only four generations of like size are merged', () => {
-    const [merged, tiny] = [flushed(nowMs, 4000), flushed(nowMs, 10)];
+    const merged = flushed(nowMs, 4000);
+    const tiny = flushed(nowMs, 10);
     const alike = [900, 1000, 1000, 1100].map((samplesCount) => flushed(nowMs, samplesCount));
     assert.equal(plan([merged, tiny, ...alike.slice(1)]), undefined);
     assert.deepEqual(

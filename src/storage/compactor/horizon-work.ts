@@ -83,7 +83,8 @@ export class HorizonWork {
     const { clock, log } = this.#options;
     if (!areInForce(retention.entries, this.#current))
       log.info('retention-entries', { count: retention.entries.length });
-    [this.#current, this.#sinceMs] = [retention, clock.monotonicMs()];
+    this.#current = retention;
+    this.#sinceMs = clock.monotonicMs();
   }
 
   want(wanted: WantedRetention): void {

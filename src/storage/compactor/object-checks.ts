@@ -22,7 +22,8 @@ export interface ObjectChecksOptions {
 }
 
 /** A listing takes more requests the more parts there are, so the pause before the next one grows with them. */
-const [pauseMsMin, pauseMsOfPart] = [10 * secondMs, secondMs];
+const pauseMsMin = 10 * secondMs;
+const pauseMsOfPart = secondMs;
 
 export class ObjectChecks {
   readonly #options: ObjectChecksOptions;

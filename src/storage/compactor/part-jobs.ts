@@ -134,7 +134,8 @@ export class PartJobs {
     const series = all
       .map((each) => ({ ...each, fingerprint: this.#kernel.fingerprint(each.labelBytes).slice() }))
       .filter(({ fingerprint }) => !run.terms.leftOut.includes(partitionOf(fingerprint)));
-    let [minMs, maxMs] = [Infinity, -Infinity];
+    let minMs = Infinity;
+    let maxMs = -Infinity;
     for (const each of series) {
       const { samples } = each;
       run.balance.takeSamples(this.#kernel, each);
@@ -213,14 +214,16 @@ export class PartJobs {
   /** The same source, which tells the progress. */
   #watched(source: SeriesSource, onProgress: OnProgress): SeriesSource {
     const { clock } = this.#options;
-    let [untoldCount, toldMs] = [0, clock.monotonicMs()];
+    let untoldCount = 0;
+    let toldMs = clock.monotonicMs();
     return {
       next: () => {
         const series = source.next();
         untoldCount += series?.samples.count ?? 0;
         if (!series || clock.monotonicMs() - toldMs >= progressIntervalMs) {
           onProgress(untoldCount);
-          [untoldCount, toldMs] = [0, clock.monotonicMs()];
+          untoldCount = 0;
+          toldMs = clock.monotonicMs();
         }
         return series;
       },

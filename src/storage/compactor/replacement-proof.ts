@@ -41,7 +41,8 @@ export function* isReplaced(request: ProofRequest): Steps<boolean> {
 function* bySeries(request: ProofRequest): Steps<boolean> {
   const { kernel, unreadable, deletions, fromMs, areValuesConfirmed } = request;
   const { entry, part } = unreadable;
-  const [wanted, held] = [new SampleBuffer(), new HeldSamples(request)];
+  const wanted = new SampleBuffer();
+  const held = new HeldSamples(request);
   const sums = new DigestSums();
   const withHidden = new Set<number>();
   for (let position = 0; position < entry.seriesCount; position++) {
@@ -92,7 +93,8 @@ function hasDigests(part: Part, sums: DigestSums, skipped: ReadonlySet<number>):
 
 /** Gives each timestamp of `wanted` its value in `held`. False if one has none. */
 function takeValues(wanted: SampleBuffer, held: SampleBuffer): boolean {
-  const [into, from] = [wanted.valueHalves, held.valueHalves];
+  const into = wanted.valueHalves;
+  const from = held.valueHalves;
   for (let i = 0, at = 0; i < wanted.count; i++) {
     while (at < held.count && (held.timestampsMs[at] as number) < (wanted.timestampsMs[i] as number)) at++;
     if (at === held.count || held.timestampsMs[at] !== wanted.timestampsMs[i]) return false;

@@ -52,7 +52,8 @@ export class HeadMatches {
     // A metric name leaves the fewest series for the other matchers.
     for (const matcher of matchers.toSorted((a, b) => Number(isOfName(b)) - Number(isOfName(a)))) {
       const valueAt = this.#valuesOf(added, matcher.name);
-      let [previous, isMatch] = ['', matcher.matchesEmpty];
+      let previous = '';
+      let isMatch = matcher.matchesEmpty;
       added = added.filter((_, index) => {
         const value = valueAt?.(index) ?? '';
         if (value === previous) return isMatch;

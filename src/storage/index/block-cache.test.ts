@@ -4,7 +4,8 @@ import { PartCaches } from './block-cache.ts';
 
 test('a block that was just read is gone when it is replaced, pushed out or forgotten', () => {
   const key = 2 ** 32 + 5;
-  const [block, other] = [{ sizeBytes: 60 }, { sizeBytes: 70 }];
+  const block = { sizeBytes: 60 };
+  const other = { sizeBytes: 70 };
   const after = (change: (caches: PartCaches) => void): unknown => {
     const caches = new PartCaches({ bytesMax: 200 });
     caches.set(key, block);

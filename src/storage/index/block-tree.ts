@@ -308,7 +308,8 @@ export class BlockTree<L extends Leaf> implements Holder {
     const cached = file.caches.get(key) as L | undefined;
     if (cached) return cached;
     const payload = file.readBlock(this.#kind, pointer);
-    let [grownBytes, countedBytes] = [0, 0];
+    let grownBytes = 0;
+    let countedBytes = 0;
     const grow: Grow = (bytes) => {
       grownBytes += bytes;
       if (grownBytes < countedBytes + growthStepBytes) return;

@@ -121,7 +121,8 @@ function valueHead(pairs: ByteInterner, id: number): number {
 }
 
 function compareValues(pairs: ByteInterner, a: number, b: number): number {
-  const [ofA, ofB] = [pairs.segmentOf(a), pairs.segmentOf(b)];
+  const ofA = pairs.segmentOf(a);
+  const ofB = pairs.segmentOf(b);
   return compareStrings(ofA, skipString(ofA, pairs.offsetOf(a)), ofB, skipString(ofB, pairs.offsetOf(b)));
 }
 

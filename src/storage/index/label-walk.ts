@@ -18,8 +18,13 @@ export class LabelWalk {
 
   /** The bytes of the pairs [start, end): a view, valid until the next call. Throws what `writePair` throws. */
   bytesOf(pairs: Uint32Array, start: number, end: number): Uint8Array {
-    const [ids, ends, bytes, rest] = [this.#ids, this.#ends, this.#bytes, this.#rest];
-    const [count, knownCount, before] = [end - start, this.#count, bytes.view()];
+    const ids = this.#ids;
+    const ends = this.#ends;
+    const bytes = this.#bytes;
+    const rest = this.#rest;
+    const count = end - start;
+    const knownCount = this.#count;
+    const before = bytes.view();
     let i = 0;
     while (i < count && i < knownCount && ids[i] === pairs[start + i]) i++;
     const sharedBytes = i === 0 ? 0 : (ends[i - 1] as number);

@@ -18,7 +18,10 @@ function runsOf(list: readonly number[]): Runs {
 test('runs behave like sets of positions', async () => {
   await fc.assert(
     fc.property(positions, positions, positions, (a, b, c) => {
-      const [setB, runsA, runsB, runsC] = [new Set(b), runsOf(a), runsOf(b), runsOf(c)];
+      const setB = new Set(b);
+      const runsA = runsOf(a);
+      const runsB = runsOf(b);
+      const runsC = runsOf(c);
       assert.deepEqual([...expand(runsA)], a);
       assert.equal(countOf(runsA), a.length);
       assert.deepEqual(intersect(runsA, runsB), runsOf(a.filter((position) => setB.has(position))));

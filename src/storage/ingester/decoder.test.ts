@@ -27,7 +27,8 @@ function requestOf(metric: string, count = 300): SentRequest {
 }
 
 function open() {
-  const [clock, load] = [new SimClock(0), { share: 0 }];
+  const clock = new SimClock(0);
+  const load = { share: 0 };
   const warnings: string[] = [];
   const warn = (event: string): void => void warnings.push(event);
   const log: Log = { debug: () => undefined, info: () => undefined, warn, error: warn, child: () => log };

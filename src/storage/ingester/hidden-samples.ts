@@ -50,7 +50,8 @@ const whole = (kept: SampleBatch): Sifted => ({ kept, droppedCount: 0, firstDrop
 
 function without(columns: SampleBatch, { reader }: LiveHead, hiding: Hiding): Sifted {
   const { refs, samplesEnd, timestampsMs, valueBits } = columns;
-  const [minMs, maxMs] = [BigInt(hiding.range.startMs), BigInt(hiding.range.endMs)];
+  const minMs = BigInt(hiding.range.startMs);
+  const maxMs = BigInt(hiding.range.endMs);
   // Most new samples are newer than all that is hidden.
   if (!timestampsMs.some((timestampMs) => timestampMs >= minMs && timestampMs <= maxMs)) return whole(columns);
   const kept: number[] = [];

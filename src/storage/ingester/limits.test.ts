@@ -8,7 +8,8 @@ function afterScrapes(
   labelBytes: number,
   sampleBytes = 7,
 ): string | undefined {
-  const [samplesCount, seriesBytes] = [scrapesCount * seriesCount, labelBytes * seriesCount];
+  const samplesCount = scrapesCount * seriesCount;
+  const seriesBytes = labelBytes * seriesCount;
   const logBytes = seriesBytes + sampleBytes * samplesCount;
   return limitReached(defaultIngesterLimits, { seriesCount, samplesCount, logBytes, seriesBytes });
 }

@@ -51,7 +51,8 @@ export function decodeEntries(bytes: Uint8Array): MetadataEntries {
   const isIncomplete = reader.u8() !== 0;
   const entries: MetadataEntry[] = [];
   while (reader.remaining > 0) {
-    const [metric, sentMs] = [reader.string(), reader.uvarint()];
+    const metric = reader.string();
+    const sentMs = reader.uvarint();
     entries.push({ metric, sentMs, type: reader.string(), help: reader.string(), unit: reader.string() });
   }
   return { entries, isIncomplete };

@@ -71,7 +71,8 @@ test('long help texts never take more than the limit in bytes', () => {
 
 for (const where of ['one node', 'two nodes']) {
   test(`of two senders that disagree at ${where}, the later one stays until it stops`, () => {
-    const [first, second] = [newStore(), newStore()];
+    const first = newStore();
+    const second = newStore();
     const ofNew = where === 'one node' ? first : second;
     let changesCount = 0;
     first.onChange = () => changesCount++;
@@ -90,7 +91,8 @@ for (const where of ['one node', 'two nodes']) {
 }
 
 test('a new help replaces one from a node whose clock is ahead', () => {
-  const [ahead, right] = [newStore(), newStore()];
+  const ahead = newStore();
+  const right = newStore();
   ahead.add([entry('a', 'old')], yearMs);
   pull(right, ahead);
   right.add([entry('a', 'new')], 0);
@@ -99,7 +101,8 @@ test('a new help replaces one from a node whose clock is ahead', () => {
 });
 
 test('members send each other little beyond what differs, in replies of limited size', () => {
-  const [full, empty] = [newStore(), newStore()];
+  const full = newStore();
+  const empty = newStore();
   full.add(
     Array.from({ length: 6400 }, (_, i) => entry(`metric_${i}`, 'x'.repeat(500))),
     0,

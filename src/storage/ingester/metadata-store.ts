@@ -120,7 +120,8 @@ export class MetadataStore {
     if (earlier) this.#delete(earlier);
     this.#scratch.clear();
     writeEntry(this.#scratch, entry);
-    const [group, checksum] = [crc32(metric) % groupsCount, crc32(this.#scratch.view())];
+    const group = crc32(metric) % groupsCount;
+    const checksum = crc32(this.#scratch.view());
     this.#byMetric.set(metric, { metric, type, help, unit, sentMs, group, checksum, heard });
     this.#digests[group] = (this.#digests[group] as number) + checksum;
     this.#bytes += bytesOf(entry);

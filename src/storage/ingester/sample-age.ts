@@ -76,9 +76,13 @@ export function pastSamplesIn(
   { reader }: LiveHead,
 ): PastSamples | undefined {
   const boundMs = BigInt(Math.floor(beforeMs));
-  let [samplesCount, exemplarsCount, oldestMs, oldestRef] = [0, 0, boundMs, rejectedRef];
+  let samplesCount = 0;
+  let exemplarsCount = 0;
+  let oldestMs = boundMs;
+  let oldestRef = rejectedRef;
   for (let row = 0; row < refs.length; row++) {
-    const [ref, end] = [refs[row] as number, samplesEnd[row] as number];
+    const ref = refs[row] as number;
+    const end = samplesEnd[row] as number;
     if (ref >= rejectedRef || (row >= firstStartRow && row < firstExemplarRow)) continue;
     for (let i = samplesEnd[row - 1] ?? 0; i < end; i++) {
       const timestampMs = timestampsMs[i] as bigint;

@@ -41,9 +41,13 @@ export function readSentHistogram(message: Uint8Array): NativeHistogram {
     throw invalid(`it has ${message.length} bytes, at most ${messageBytesMax} are accepted`);
   }
   const sent = { schema: 0, sum: 0, zeroThreshold: 0, customBounds: [] as number[] };
-  const [positive, negative] = [emptySide(), emptySide()];
-  let [count, zeroCount, hint] = [0, 0, 0];
-  let [hasFloatCounts, hasFloatZeroCount] = [false, false];
+  const positive = emptySide();
+  const negative = emptySide();
+  let count = 0;
+  let zeroCount = 0;
+  let hint = 0;
+  let hasFloatCounts = false;
+  let hasFloatZeroCount = false;
   const reader = new ProtobufReader(message);
   while (reader.next()) {
     switch (reader.field) {
@@ -102,7 +106,8 @@ function readSide(reader: ProtobufReader, { spans, deltas, counts }: SentSide, f
 
 function readSpan(message: Uint8Array): BucketSpan {
   const reader = new ProtobufReader(message);
-  let [offset, length] = [0, 0];
+  let offset = 0;
+  let length = 0;
   while (reader.next()) {
     if (reader.field === spanField.offset) offset = signed(reader.varint());
     else if (reader.field === spanField.length) length = reader.varint();

@@ -21,7 +21,9 @@ export function* batchesOf(reader: Pick<GenerationReader, 'next'>): Generator<Lo
     const isOfOtherOrigin = holdsSamples(frame) && type !== (samplesType ?? type);
     if (batch.length > 0 && (isOfOtherOrigin || sizeBytes + payload.length > batchBytesMax)) {
       yield batch;
-      [batch, sizeBytes, samplesType] = [[], 0, undefined];
+      batch = [];
+      sizeBytes = 0;
+      samplesType = undefined;
     }
     if (payload.length > batchBytesMax) {
       yield [frame];

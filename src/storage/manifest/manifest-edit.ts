@@ -191,7 +191,8 @@ export function encodeState(state: ManifestState): Uint8Array<ArrayBuffer> {
   writer.u8(tags.counters);
   writer.uvarint(state.nextPartId);
   writer.uvarint(state.tombstoneSeq);
-  const [add, addTombstones] = [[...state.parts.values()], [...state.tombstones.values()]];
+  const add = [...state.parts.values()];
+  const addTombstones = [...state.tombstones.values()];
   writer.bytes(encodeEdit({ add, addTombstones, addDrops: [...state.drops.values()] }));
   for (const [ingester, generation] of state.flushedGenerations)
     writer.bytes(encodeEdit({ flushed: { ingester, generation } }));

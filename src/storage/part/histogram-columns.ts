@@ -38,7 +38,8 @@ export function writeHistogramRuns(writer: ByteWriter, { timestampsMs, encoded }
   });
   writer.uvarint(starts.length);
   for (const [i, start] of starts.entries()) {
-    const [times, run] = [timestampsMs.slice(start, starts[i + 1]), histograms.slice(start, starts[i + 1])];
+    const times = timestampsMs.slice(start, starts[i + 1]);
+    const run = histograms.slice(start, starts[i + 1]);
     const shape = {
       positive: indexesOf(run.map(({ positive }) => positive)),
       negative: indexesOf(run.map(({ negative }) => negative)),

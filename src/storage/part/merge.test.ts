@@ -135,14 +135,16 @@ test('a series keeps its timestamps if they are those of one page of a denser se
 });
 
 test('a merge caches nothing for each target, whose series come in turns', () => {
-  const [targetsCount, metricsCount] = [200, 10];
+  const targetsCount = 200;
+  const metricsCount = 10;
   const cachedBytes = (offsetOf: (target: number) => number): number => {
     const scrapes = (minutes: readonly number[]): PlainSeries[] =>
       Array.from({ length: targetsCount * metricsCount }, (_, n) => ({
         labels: Labels.of({ __name__: `m${Math.floor(n / targetsCount)}`, pod: String(1000 + (n % targetsCount)) }),
         samples: minutes.map((minute) => [timeOf(minute) + offsetOf(n % targetsCount), bitsOf(1)]),
       }));
-    const [disk, caches] = [new SimDisk(), new PartCaches()];
+    const disk = new SimDisk();
+    const caches = new PartCaches();
     const inputs = [scrapes([0, 1]), scrapes([2, 3])].map((series, n) => {
       writeTestPart(disk, `in-${n}`, oneDay, sourceOf(series));
       return openPart(disk, `in-${n}`, kernel, caches);

@@ -114,7 +114,8 @@ class PartMerger implements SeriesSource {
 
   #append(cursor: Cursor, fingerprint: Uint8Array): void {
     const { part, position } = cursor;
-    const [samples, other] = [this.#samples, this.#other];
+    const samples = this.#samples;
+    const other = this.#other;
     const labels = (): Labels => part.labels(position);
     const deleted = this.#options.deletedIntervals?.(fingerprint, labels, part.meta) ?? [];
     const wrong = this.#options.damaged?.get(part);
@@ -131,7 +132,8 @@ class PartMerger implements SeriesSource {
     else if (follows(other, samples)) appendSamples(samples, other);
     else {
       unite(samples, other, this.#merged, this.#leftOut);
-      [this.#samples, this.#merged] = [this.#merged, samples];
+      this.#samples = this.#merged;
+      this.#merged = samples;
     }
     this.#options.balance?.addSamples(part.kernel, fingerprint, this.#leftOut);
   }

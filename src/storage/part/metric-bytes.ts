@@ -83,8 +83,10 @@ export function* bytesByMetric(part: Part, { ofSeries }: PartMetrics, readBytesM
 export function* sampleSharesWithin(part: Part, { ofSeries }: PartMetrics, range: TimeInterval): Steps<Shares> {
   const whole = { startMs: part.meta.startMs, endMs: part.meta.endMs };
   // Both are by timeline, because the series of a target share one.
-  const [allCounts, withinCounts] = [new Uint32Array(ofSeries.length), new Uint32Array(ofSeries.length)];
-  const [all, within]: [Shares, Shares] = [new Map(), new Map()];
+  const allCounts = new Uint32Array(ofSeries.length);
+  const withinCounts = new Uint32Array(ofSeries.length);
+  const all: Shares = new Map();
+  const within: Shares = new Map();
   for (const [position, metric] of ofSeries.entries()) {
     const id = part.timelineIdOf(position);
     if (position % 4096 === 0 || allCounts[id] === 0) yield;
@@ -101,8 +103,10 @@ const codeBits = 4;
 
 /** About the bits that the pages of each metric take once they are compressed. By their lengths alone, regular values would seem costly. */
 function entropiesOf(frame: FrameSpan, ofSeries: Uint32Array): Shares {
-  const [bits, counts]: [Shares, Uint32Array] = [new Map(), new Uint32Array(256)];
-  let [metric, length] = [0, 0];
+  const bits: Shares = new Map();
+  const counts: Uint32Array = new Uint32Array(256);
+  let metric = 0;
+  let length = 0;
   const endRun = (): void => {
     const entropy = counts.reduce(
       (sum, count) => (count > 0 ? sum + codeBits + count * Math.log2(length / count) : sum),
@@ -114,7 +118,8 @@ function entropiesOf(frame: FrameSpan, ofSeries: Uint32Array): Shares {
   };
   frame.visitPages((position, page) => {
     if (ofSeries[position] !== metric) endRun();
-    [metric, length] = [ofSeries[position] as number, length + page.length];
+    metric = ofSeries[position] as number;
+    length = length + page.length;
     for (let at = 0; at < page.length; at++) (counts[page[at] as number] as number)++;
   });
   endRun();
@@ -161,7 +166,8 @@ function divideBodies(part: Part, ofSeries: Uint32Array, bytes: Shares): void {
 
 /** Each timeline counts alike, and is divided among its series. So a metric whose series have their own timestamps pays for them. */
 function* divideTimestamps(part: Part, ofSeries: Uint32Array, bytes: Shares): Steps<void> {
-  const [timelineIds, sharersCounts] = [new Uint32Array(ofSeries.length), new Uint32Array(ofSeries.length)];
+  const timelineIds = new Uint32Array(ofSeries.length);
+  const sharersCounts = new Uint32Array(ofSeries.length);
   for (let position = 0; position < ofSeries.length; position++) {
     if (position % 4096 === 0) yield;
     (sharersCounts[(timelineIds[position] = part.timelineIdOf(position))] as number)++;

@@ -60,7 +60,8 @@ const open = (): Part => openPart(disk, 'part', kernel, new PartCaches());
 for (const [name, plant] of Object.entries(faults)) {
   test(`a divided check has the verdict of a whole one, with this fault in any series: ${name}`, () => {
     for (let victim = 0; victim < seriesCount; victim++) {
-      const [faulty, sound] = [open(), open()];
+      const faulty = open();
+      const sound = open();
       plant(faulty, victim);
       const findings = [findingsOf(faulty, 0, 1), findingsOf(faulty, 1, 4), findingsOf(faulty, 4, seriesCount)];
       assert.deepEqual(verdictOn(sound, findings), verdictOn(faulty));
@@ -70,7 +71,8 @@ for (const [name, plant] of Object.entries(faults)) {
 }
 
 test('a check reads the series that its findings lack at the end, and accepts no gap', () => {
-  const [faulty, sound] = [open(), open()];
+  const faulty = open();
+  const sound = open();
   faults['a wrong value']?.(faulty, seriesCount - 1);
   assert.deepEqual(verdictOn(faulty, [findingsOf(sound, 0, 2)]), verdictOn(faulty));
   assert.throws(() => verdictOn(sound, [findingsOf(sound, 0, 2), findingsOf(sound, 3, 6)]), /leaves no series out/);

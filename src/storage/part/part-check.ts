@@ -169,7 +169,9 @@ class PartCheck {
   }
 
   #add(position: number): void {
-    const [part, samples, tally] = [this.#part, this.#samples, this.#tally];
+    const part = this.#part;
+    const samples = this.#samples;
+    const tally = this.#tally;
     const fingerprint = part.fingerprint(position);
     const partition = partitionOf(fingerprint);
     this.#partitions.add(partition);

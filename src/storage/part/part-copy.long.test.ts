@@ -34,7 +34,8 @@ const every = (stepMs: number, fromMs = day.startMs, endMs = day.endMs): number[
 
 /** Like the buckets of histograms: most series are close to the one before, or equal to it. */
 function relatedSeries(random: SeededRandom, count: number, timelines: readonly (readonly number[])[]): PlainSeries[] {
-  let [timesMs, values]: [readonly number[], number[]] = [[], []];
+  let timesMs: readonly number[] = [];
+  let values: number[] = [];
   return Array.from({ length: count }, (_, id) => {
     let total = 0;
     const kind = id === 0 ? 0 : random.below(12);
@@ -60,7 +61,9 @@ const partitionsOf = (part: Part, isKept: (position: number) => boolean): Uint32
   ).sort();
 
 function copyOf(part: Part, options: PartCopyOptions, indexMemoryBytesMax = Infinity): Part[] {
-  const [disk, source, copies] = [new SimDisk(), new PartCopy(part, options), [] as Part[]];
+  const disk = new SimDisk();
+  const source = new PartCopy(part, options);
+  const copies = [] as Part[];
   const { startMs, endMs } = part.meta;
   for (let isCut = true; isCut;) {
     const directory = `copy-${copies.length}`;
@@ -186,7 +189,8 @@ test('a wrong byte in either file stops the copy, or is not in it', () => {
   const sound = partOf(all, day);
   const partitions = partitionsOf(sound, () => true);
   for (const path of ['part/pages', 'part/index']) {
-    const [bytes, file] = [readFile(disk, path), disk.open(path, 'write')];
+    const bytes = readFile(disk, path);
+    const file = disk.open(path, 'write');
     let refusedCount = 0;
     for (let at = 0; at < bytes.length; at += 61) {
       file.write(bytes.with(at, (bytes[at] as number) ^ 1), 0);

@@ -46,7 +46,8 @@ export class PartCopy implements CopySource {
     const part = this.#part;
     const position = this.#positions[this.#next++];
     if (position === undefined) return undefined;
-    const [labelBytes, fingerprint] = [part.labelBytes(position), part.fingerprint(position)];
+    const labelBytes = part.labelBytes(position);
+    const fingerprint = part.fingerprint(position);
     const deleted = (
       this.#options.deletedIntervals?.(fingerprint, () => part.labels(position), part.meta) ?? []
     ).filter((interval) => part.holds(position, interval));
@@ -96,7 +97,8 @@ export class PartCopy implements CopySource {
     samples.clear();
     this.#part.readAll(position, samples, following);
     const fingerprint = this.#part.fingerprint(position);
-    const [partition, count] = [partitionOf(fingerprint), samples.count];
+    const partition = partitionOf(fingerprint);
+    const count = samples.count;
     const sum = this.#part.kernel.digestOf(fingerprint, samples.timestampsMs, samples.values, count);
     const rest = this.#rest.get(partition) ?? { count: 0, sum: 0n };
     this.#rest.set(partition, { partition, count: rest.count - count, sum: BigInt.asUintN(128, rest.sum - sum) });

@@ -220,7 +220,8 @@ test('equal values are stored once, and histogram buckets as differences', () =>
 
 test('two parts and a writer can take turns with one kernel', () => {
   const series = someSeries(twoHours, 80, 15 * secondMs);
-  const [a, b] = [partOf(series, twoHours), partOf(series, twoHours)];
+  const a = partOf(series, twoHours);
+  const b = partOf(series, twoHours);
   const writer = new PartWriter(new SimDisk(), 'c', { ...testOptions, ...twoHours }, kernel);
   const source = sourceOf(series);
   for (const [position, { samples }] of series.entries()) {
@@ -311,7 +312,8 @@ test('short timelines are cached only if many series share each', () => {
     for (const [position, { samples }] of series.entries()) assert.deepEqual(readPlain(part, position), samples);
     return caches.samples.sizeBytes;
   };
-  const [shared, own] = [cachedBytes(100), cachedBytes(1000)];
+  const shared = cachedBytes(100);
+  const own = cachedBytes(1000);
   assert.ok(own + 100 * 500 < shared, `${own} bytes for 1,000 timelines, ${shared} for 100`);
 });
 

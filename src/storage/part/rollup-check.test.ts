@@ -25,7 +25,8 @@ for (; samples.count < 12 * 60; samples.count++) {
   samples.timestampsMs[i] = 1000 + i * minuteMs + (i % 7);
   samples.values[i] = [i, 0, Math.sin(i), i === 200 ? NaN : i][Math.floor(i / 60)] ?? i / 3;
 }
-const [disk, kernel] = [new SimDisk(), new PagesKernel(loadTestModule('pages'))];
+const disk = new SimDisk();
+const kernel = new PagesKernel(loadTestModule('pages'));
 const place = { startMs: 0, endMs: dayMs, level: 1, tombstoneSeq: 0, contentHashKey: new Uint8Array(16) };
 const writer = new PartWriter(disk, 'part', place, kernel);
 const labelBytes = encodeLabels(Labels.of({ __name__: 'load' }));

@@ -179,7 +179,8 @@ function boundsOfHours({ timestampsMs, count }: SampleBuffer): number[] | undefi
 function outlineOf(timestampsMs: Float64Array, bounds: readonly number[]): number[][] {
   const columns: number[][] = [[], [], [], [], [], []];
   for (let hour = 1; hour < bounds.length; hour++) {
-    const [first, end] = [bounds[hour - 1] as number, bounds[hour] as number];
+    const first = bounds[hour - 1] as number;
+    const end = bounds[hour] as number;
     let gapMs = 0;
     let gapMinMs = end - first > 1 ? Infinity : 0;
     let gapMaxMs = 0;
@@ -197,15 +198,20 @@ function outlineOf(timestampsMs: Float64Array, bounds: readonly number[]): numbe
 
 /** The flags of each hour; the first and last value of each regular one; extremes and sums where the flags say so. */
 function floatColumnsOf(values: Float64Array, bounds: readonly number[]): number[][] {
-  const [flags, ends, extremes, sums]: [number[], number[], number[], number[]] = [[], [], [], []];
+  const flags: number[] = [];
+  const ends: number[] = [];
+  const extremes: number[] = [];
+  const sums: number[] = [];
   for (let hour = 1; hour < bounds.length; hour++) {
-    const [from, to] = [bounds[hour - 1] as number, bounds[hour] as number];
+    const from = bounds[hour - 1] as number;
+    const to = bounds[hour] as number;
     const { min, max, hasFallen, isFinite } = courseOf(values, from, to);
     if (!isFinite) {
       flags.push(hourFlag.irregular);
       continue;
     }
-    const [first, last] = [values[from] as number, values[to - 1] as number];
+    const first = values[from] as number;
+    const last = values[to - 1] as number;
     const hasExtremes = !Object.is(min, first) || !Object.is(max, last);
     const sum = Math.max(-min, max) > magnitudeMax ? undefined : sumOf(values, from, to - 1);
     ends.push(first, last);
@@ -227,7 +233,8 @@ function courseOf(
   to: number,
 ): { min: number; max: number; hasFallen: boolean; isFinite: boolean } {
   let previous = values[from] as number;
-  let [min, max] = [previous, previous];
+  let min = previous;
+  let max = previous;
   let hasFallen = false;
   let hasNaN = false;
   for (let i = from; i < to; i++) {
@@ -269,7 +276,8 @@ function steadyHours(samples: SampleBuffer, bounds: readonly number[]): { flags:
   const ends: number[] = [];
   const growth = new GrowthDetector();
   for (let hour = 1; hour < bounds.length; hour++) {
-    const [first, end] = [bounds[hour - 1] as number, bounds[hour] as number];
+    const first = bounds[hour - 1] as number;
+    const end = bounds[hour] as number;
     let isSteady = true;
     for (let i = first; i < end && isSteady; i++) {
       const encoded = samples.bodies?.of(samples, i);

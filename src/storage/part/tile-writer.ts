@@ -239,7 +239,8 @@ export class TileWriter {
   /** Adds the values that are set in the kernel, and returns the page's length. `decoded`: the base from which they have just come. */
   #encodePage(frame: FrameBuilder, cut: PageCut, decoded?: EncodedPage): number {
     const kernel = this.#kernel;
-    const [slot, count] = [this.#pageNumber, cut.to - cut.from];
+    const slot = this.#pageNumber;
+    const count = cut.to - cut.from;
     const base = this.#baseIn(frame, cut);
     const isHeld = base !== undefined && kernel.baseOwner(slot) === base;
     const page = kernel.encodeValues(
@@ -261,7 +262,8 @@ export class TileWriter {
   /** Appends the next page of the series. Returns it as a base, if it can be one. */
   #put(frame: FrameBuilder, page: Uint8Array, { columnId }: PageCut, copied?: EncodedPage): Base | undefined {
     const slot = this.#pageNumber++;
-    const [pageIndex, offset] = [frame.count, frame.pages.length];
+    const pageIndex = frame.count;
+    const offset = frame.pages.length;
     frame.add(this.#position - this.#tileStart, page);
     this.#rawBytes += page.length;
     this.#pagesCount++;

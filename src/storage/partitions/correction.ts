@@ -111,7 +111,8 @@ class Cursor {
     const { part, positions } = this.input;
     const isBefore = (index: number): boolean =>
       index < positions.length && compareLabelBytes(part.labelBytes(positions[index] as number), labelBytes) < 0;
-    let [last, step] = [this.#index, 1];
+    let last = this.#index;
+    let step = 1;
     for (; isBefore(last + step); step *= 2) last += step;
     for (step >>= 1; step > 0; step >>= 1) if (isBefore(last + step)) last += step;
     this.#moveTo(last + 1);

@@ -19,7 +19,8 @@ export function* totalsOfPiece(
   directories: readonly string[],
 ): Steps<PieceTotals> {
   const caches = new PartCaches({ bytesMax: cacheBytesMax });
-  const [all, local] = [new DigestSums(), { own: new DigestSums(), rules: new DigestSums() }];
+  const all = new DigestSums();
+  const local = { own: new DigestSums(), rules: new DigestSums() };
   const samples = new SampleBuffer();
   for (const directory of directories) {
     using part = openPart(disk, directory, kernel, caches);

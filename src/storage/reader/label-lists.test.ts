@@ -9,11 +9,13 @@ import { loadTestModule } from '../../../test/fixtures/wasm/modules.ts';
 import { HeadIndex } from '../head/head-postings.ts';
 import { PartCaches, type TimeInterval } from '../part/index.ts';
 
-const [early, late] = [10 * minuteMs, 100 * minuteMs];
+const early = 10 * minuteMs;
+const late = 100 * minuteMs;
 
 /** Pods 0 to 9 end early, and 10 to 19 begin late. So does the job `batch`, and with it the label `step`. Only one series has `rare`. */
 const all = Array.from({ length: 40_000 }, (_, at) => {
-  const [pod, metric] = [Math.floor(at / 200), at % 200];
+  const pod = Math.floor(at / 200);
+  const metric = at % 200;
   const isBatch = pod === 30 && metric > 196;
   const labels = Labels.of({
     __name__: `metric_${metric}`,

@@ -62,7 +62,8 @@ export function mendList(
 
 /** Both are ascending. */
 function difference(before: Uint32Array, now: Uint32Array): { joined: Uint32Array; left: ReadonlySet<number> } {
-  const [joined, left] = [[] as number[], new Set<number>()];
+  const joined = [] as number[];
+  const left = new Set<number>();
   let next = 0;
   for (const ref of now) {
     while (next < before.length && (before[next] as number) < ref) left.add(before[next++] as number);

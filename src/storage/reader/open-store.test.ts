@@ -34,7 +34,8 @@ function openStore(): OpenStore {
   const disk = new SimDisk();
   disk.makeDirectory('parts');
   writeTestPart(disk, 'parts/1', window, sourceOf([{ labels: Labels.of({ job: 'a' }), samples: [[0, bitsOf(1)]] }]));
-  const [[ingester], [compactor]] = [createInlineChannel(), createInlineChannel()];
+  const [ingester] = createInlineChannel();
+  const [compactor] = createInlineChannel();
   const ports = { disk, clock: new SimClock(0), random: new SimRandom(1), log: silentLog, modules: loadTestModules() };
   return new OpenStore({ ...ports, ingester, compactor }, new RpcPeer(compactor), {
     catalog,

@@ -67,11 +67,13 @@ export class PortableSelection {
     let seriesCount = 0;
     for (; seriesCount < Math.min(indexes.length, seriesPerFrame); seriesCount++) {
       const series = indexes[seriesCount] as number;
-      const [first, end] = [firstPlace[series] as number, firstPlace[series + 1] as number];
+      const first = firstPlace[series] as number;
+      const end = firstPlace[series + 1] as number;
       if (at + 1 + (end - first) * (placeHeaderWords + outlineWordsMax) > into.length) break;
       into[at++] = end - first;
       for (let place = first; place < end; place++) {
-        const [number, index] = [placeSource[place] as number, placeIndex[place] as number];
+        const number = placeSource[place] as number;
+        const index = placeIndex[place] as number;
         const source = this.#sources[number] as Source;
         const outlineWords = source.copyOutline?.(index, into, at + placeHeaderWords) ?? 0;
         into[at] = number;
@@ -99,7 +101,9 @@ export function unpackSeries(store: OpenStore, view: View, words: Uint32Array): 
   ) as Description;
   const { partIds, generations, range, horizon, hasKeys } = description;
   const gathered = [...partIds, ...generations].map((): Gathered => ({ members: [], bounds: [] }));
-  const [firstPlace, placeSource, placeIndex]: [number[], number[], number[]] = [[0], [], []];
+  const firstPlace: number[] = [0];
+  const placeSource: number[] = [];
+  const placeIndex: number[] = [];
   for (let at = 1 + Math.ceil(bytesCount / 4); at < words.length; firstPlace.push(placeSource.length)) {
     for (let left = words[at++] as number; left > 0; left--) {
       const { members, bounds } = gathered[words[at] as number] as Gathered;

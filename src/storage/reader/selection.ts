@@ -73,7 +73,8 @@ async function orderedMembers(
     members.push(filter && positions.length > 0 ? await filter.ofPart(store, entry, positions, check) : positions);
   }
   const heads = generations.map(({ headId }, i) => {
-    const [{ reader }, all] = [store.head(headId), inHeads[i] as Uint32Array];
+    const { reader } = store.head(headId);
+    const all = inHeads[i] as Uint32Array;
     return { reader, refs: filter?.ofHead(reader, all) ?? all };
   });
   // The result has at least this many series. A query that is too large can therefore fail before anything is sorted or read.
@@ -117,7 +118,8 @@ function seriesOf(
   labels: ListLabels,
 ): MergedSeries[] {
   const { store, view, horizon, parts } = search;
-  const [range, hasKeys] = [{ startMs, endMs }, endMs - startMs > unkeyedMsMax];
+  const range = { startMs, endMs };
+  const hasKeys = endMs - startMs > unkeyedMsMax;
   // A helper would wait for the bucket.
   const isLocal = parts.every((entry) => !store.part(entry).meta.moved);
   // The horizon of a series is looked up once, and not for each part as its deletes are.

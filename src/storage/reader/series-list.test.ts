@@ -47,7 +47,8 @@ test('a list by fingerprints has each one once, in order of first appearance, wi
       const distinct = [...new Set(made.flat())];
       assert.deepEqual(fingerprints, distinct.map(fingerprintOf));
       for (const [series, number] of distinct.entries()) {
-        const [from, to] = [firstPlace[series] as number, firstPlace[series + 1] as number];
+        const from = firstPlace[series] as number;
+        const to = firstPlace[series + 1] as number;
         const places = Array.from(placeSource.subarray(from, to), (source, i) => [source, placeIndex[from + i]]);
         const expected = made.flatMap((numbers, source) =>
           numbers.includes(number) ? [[source, numbers.indexOf(number)]] : [],

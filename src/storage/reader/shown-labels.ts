@@ -21,7 +21,8 @@ export class ShownLabels {
     this.#part = part;
     this.#range = range;
     this.#check = check;
-    const [startMs, endMs] = [Math.max(range.startMs, entry.minTimeMs), Math.min(range.endMs, entry.maxTimeMs)];
+    const startMs = Math.max(range.startMs, entry.minTimeMs);
+    const endMs = Math.min(range.endMs, entry.maxTimeMs);
     const pending = deletions.pending(entry).filter((each) => each.startMs <= endMs && each.endMs >= startMs);
     if (pending.length === 0) return;
     // Most deletes cover all of the time, and then no series needs to be looked at.

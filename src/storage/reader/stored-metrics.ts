@@ -33,7 +33,8 @@ function* addBytes(part: Part, day: TimeInterval, readFraction: number, scale: n
   const bytes = yield* bytesByMetric(part, found, part.meta.moved ? 0 : readFraction * part.sizeBytes);
   const shares = part.liesWithin(day) ? undefined : yield* sampleSharesWithin(part, found, day);
   for (const [index, each] of bytes) {
-    const [{ tenant, metric }, share] = [found.metrics[index] as MetricOfTenant, shares?.get(index) ?? 1];
+    const { tenant, metric } = found.metrics[index] as MetricOfTenant;
+    const share = shares?.get(index) ?? 1;
     if (share === 0) continue;
     const ofTenant = into.get(tenant) ?? new Map<string, number>();
     into.set(tenant, ofTenant.set(metric, (ofTenant.get(metric) ?? 0) + each * share * scale));
@@ -57,10 +58,8 @@ export class StoredMetrics {
     const ended = all.filter(({ startMs, endMs }) => endMs - startMs >= dayMs && endMs <= this.#store.clock.nowMs());
     if (ended.length === 0) return { window: undefined, bytes: new Map() };
     const startMs = Math.floor(Math.max(...ended.map(({ maxTimeMs }) => maxTimeMs)) / dayMs) * dayMs;
-    const [window, day] = [
-      { startMs, endMs: startMs + dayMs },
-      { startMs, endMs: startMs + dayMs - 1 },
-    ];
+    const window = { startMs, endMs: startMs + dayMs };
+    const day = { startMs, endMs: startMs + dayMs - 1 };
     const parts = all.filter(({ minTimeMs, maxTimeMs }) => minTimeMs <= day.endMs && maxTimeMs >= startMs);
     const key = `${startMs} ${parts.map(({ id }) => id).join()}`;
     if (this.#kept?.key === key) return { window, bytes: this.#kept.bytes };

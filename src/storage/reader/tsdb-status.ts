@@ -57,7 +57,8 @@ function visitValues(
   visit: (reader: HeadReader, pair: number, seriesCount: number) => void,
 ): void {
   for (const [index, { reader, seriesCountOf }] of lanes.entries()) {
-    const [earlier, later] = [lanes.slice(0, index), lanes.slice(index + 1)];
+    const earlier = lanes.slice(0, index);
+    const later = lanes.slice(index + 1);
     for (const pair of reader.pairsOfName(name)) {
       let seriesCount = seriesCountOf(pair);
       if (seriesCount === 0) continue;
@@ -94,7 +95,8 @@ export function tsdbStatus(
   names.delete(valueKindLabel);
   let labelPairsCount = 0;
   for (const [name, nameBytes] of names) {
-    let [valuesCount, memoryBytes] = [0, 0];
+    let valuesCount = 0;
+    let memoryBytes = 0;
     visitValues(nameBytes, lanes, (reader, pair, seriesCount) => {
       tick();
       valuesCount++;

@@ -110,7 +110,8 @@ export class SizeRest {
 
   /** Saves how much of the day is left: every hour, at its end, and if the node stops. */
   count(isStopping = false): void {
-    const [saved, { leftMs }] = [this.#saved, this];
+    const saved = this.#saved;
+    const { leftMs } = this;
     if (!saved || leftMs === undefined || saved.leftMs === 0) return;
     if (isStopping || leftMs === 0 || saved.leftMs - leftMs >= hourMs) this.#save({ ...saved, leftMs });
   }
@@ -119,7 +120,8 @@ export class SizeRest {
     const { disk, clock, log } = this.#options;
     const text = JSON.stringify(next);
     const isSame = text === JSON.stringify(this.#saved);
-    [this.#saved, this.#savedMs] = [next, clock.monotonicMs()];
+    this.#saved = next;
+    this.#savedMs = clock.monotonicMs();
     if (isSame) return;
     try {
       if (next.given.sizeBytes < Infinity)

@@ -21,7 +21,8 @@ async function tokenFrom(t: TestContext, reply: (request: IncomingMessage, form:
   const [job] = jobsOf(
     `scrape_configs: [{job_name: a, oauth2: {client_id: shop, token_url: "http://${address}/token"}}]`,
   );
-  const [clock, client] = [new SimClock(0), new NodeHttpClient()];
+  const clock = new SimClock(0);
+  const client = new NodeHttpClient();
   const requests: Promise<unknown>[] = [];
   const post = client.post.bind(client);
   client.post = ((...all) => requests[requests.push(post(...all)) - 1]) as HttpClient['post'];

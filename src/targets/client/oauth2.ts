@@ -19,7 +19,8 @@ export interface TokenPorts {
 /** Also how long a request that has failed stands for further ones. */
 const timeoutMs = 10 * secondMs;
 /** Between renewals that 401 causes. The pause doubles, because one target may refuse every token. */
-const [pauseMsMin, pauseMsMax] = [minuteMs, hourMs];
+const pauseMsMin = minuteMs;
+const pauseMsMax = hourMs;
 const redirectsMax = 10;
 const reasonLengthMax = 200;
 

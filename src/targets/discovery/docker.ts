@@ -17,7 +17,8 @@ import {
 
 const text = z.string().catch('');
 const texts = z.record(z.string(), z.string()).catch({});
-const [port, flag] = [z.number().catch(0), z.boolean().catch(false)];
+const port = z.number().catch(0);
+const flag = z.boolean().catch(false);
 const endpointShape = z.object({ NetworkID: text, IPAddress: text, GlobalIPv6Address: text });
 const containerShape = z.object({
   Id: z.string(),
@@ -89,7 +90,8 @@ function endpointsOf(container: Container, all: ReadonlyMap<string, Container>):
 }
 
 function targetsOf(container: Container, endpoint: Endpoint, network: Network | undefined, given: DockerSettings) {
-  const [ip, mode] = [endpoint.IPAddress || endpoint.GlobalIPv6Address, container.HostConfig.NetworkMode];
+  const ip = endpoint.IPAddress || endpoint.GlobalIPv6Address;
+  const mode = container.HostConfig.NetworkMode;
   const { Id, Names, Image, ImageID } = container;
   const common = [
     ...metaLabels('docker_container', { id: Id, name: Names[0], image: Image, image_id: ImageID, network_mode: mode }),

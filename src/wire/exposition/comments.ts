@@ -29,7 +29,8 @@ export function* readComments(
   count: number,
 ): Steps<Comments> {
   const comments = { metadata: new ExposedMetadata(), types: new Uint8Array(count + 1) };
-  let [number, typeIndex] = [0, 0];
+  let number = 0;
+  let typeIndex = 0;
   for (const { start, end } of kernel.comments()) {
     number++;
     const line = text.toString('utf8', start, Math.min(end, start + descriptionBytesMax));

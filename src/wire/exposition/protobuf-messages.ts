@@ -58,7 +58,8 @@ function readExemplar(reader: FieldReader): ExposedExemplar {
 }
 
 function readTimestampMs(reader: FieldReader): number {
-  let [seconds, nanoseconds] = [0, 0];
+  let seconds = 0;
+  let nanoseconds = 0;
   while (reader.next()) {
     if (reader.field === 1) seconds = Number(reader.integer());
     else if (reader.field === 2) nanoseconds = Number(reader.integer());
@@ -102,7 +103,9 @@ function readQuantile(reader: FieldReader): [number, number] {
 type ExposedBucket = ClassicBucket & { readonly exemplar?: ExposedExemplar | undefined };
 
 function readBucket(reader: FieldReader): ExposedBucket {
-  let [upperBound, count, floatCount] = [0, 0, 0];
+  let upperBound = 0;
+  let count = 0;
+  let floatCount = 0;
   let exemplar: ExposedExemplar | undefined;
   while (reader.next()) {
     if (reader.field === 1) count = reader.unsigned();
@@ -128,10 +131,17 @@ const emptySide = () => ({ spans: [] as BucketSpan[], deltas: [] as number[], co
 
 /** A message may have classic buckets and native ones. `native` is undefined if it has none, or if they are not wanted. */
 export function readHistogram(reader: FieldReader | undefined, wantsNative: boolean, isGauge: boolean) {
-  let [count, floatCount, sum, schema, zeroThreshold, zeroCount, floatZeroCount] = [0, 0, 0, 0, 0, 0, 0];
+  let count = 0;
+  let floatCount = 0;
+  let sum = 0;
+  let schema = 0;
+  let zeroThreshold = 0;
+  let zeroCount = 0;
+  let floatZeroCount = 0;
   const buckets: ExposedBucket[] = [];
   const exemplars: ExposedExemplar[] = [];
-  const [negative, positive] = [emptySide(), emptySide()];
+  const negative = emptySide();
+  const positive = emptySide();
   while (reader?.next()) {
     const { field } = reader;
     const side = field < 12 ? negative : positive;

@@ -72,7 +72,8 @@ export class ExposedSamples {
       positive.counts.length + negative.counts.length > bucketsMax || schema > schemaMax;
     while (isTooFine(histogram) && histogram.schema > schemaMin) {
       const steps = Math.max(1, histogram.schema - schemaMax);
-      const [positive, negative] = [reduceBuckets(histogram.positive, steps), reduceBuckets(histogram.negative, steps)];
+      const positive = reduceBuckets(histogram.positive, steps);
+      const negative = reduceBuckets(histogram.negative, steps);
       histogram = { ...histogram, positive, negative, schema: histogram.schema - steps };
     }
     const message = encodeHistogramMessage(histogram, this.#timeOf(ownMs));

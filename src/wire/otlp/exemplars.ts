@@ -18,7 +18,9 @@ export const spanLabel = 'span_id';
 export function readExemplar(reader: FieldReader): OtlpExemplar | undefined {
   let attributes: FieldReader | undefined;
   let value: number | undefined;
-  let [timeMs, traceId, spanId] = [0, '', ''];
+  let timeMs = 0;
+  let traceId = '';
+  let spanId = '';
   while (reader.next()) {
     if (reader.field === 7) attributes = reader.span(attributes);
     else if (reader.field === 2) timeMs = reader.milliseconds();

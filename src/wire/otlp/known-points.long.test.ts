@@ -38,7 +38,8 @@ function contentOf(body: Uint8Array): string[] {
         exemplar.next();
         parts.push(textsOf(exemplar), exemplar.rawText());
       } else {
-        const [metadata, fields] = [series.message(), [] as unknown[]];
+        const metadata = series.message();
+        const fields = [] as unknown[];
         while (metadata.next()) fields.push(metadata.field === 1 ? metadata.unsigned() : symbols[metadata.unsigned()]);
         described.set(name, JSON.stringify(fields));
       }
@@ -117,7 +118,8 @@ const reloads: readonly Partial<OtlpSettings>[] = [
 
 test('seeded requests, a tenth of them damaged, give the same translation, also across reloads and the start of derived instances', (t) => {
   const random = testRandom();
-  const [requests, twins] = [new RandomOtlp(random), new Twins()];
+  const requests = new RandomOtlp(random);
+  const twins = new Twins();
   const totals = { leftCount: 0, pointsCount: 0, refusedCount: 0 };
   for (const changes of reloads) {
     twins.reload(changes);

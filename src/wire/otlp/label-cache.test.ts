@@ -39,7 +39,9 @@ test('cached attributes give the right labels for each target and kind of metric
 
 test('two lists of attributes with one hash keep their own labels', () => {
   const fieldOf = (value: string): Uint8Array => {
-    const [text, attribute, field] = [new ByteWriter(), new ByteWriter(), new ByteWriter()];
+    const text = new ByteWriter();
+    const attribute = new ByteWriter();
+    const field = new ByteWriter();
     writeBytes(text, 1, value);
     writeBytes(attribute, 1, 'id');
     writeMessage(attribute, 2, text);

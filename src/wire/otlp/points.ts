@@ -131,7 +131,10 @@ export class DataPointReader {
     let exemplars = noExemplars;
     const bucketCounts: number[] = [];
     const bounds: number[] = [];
-    let [startMs, timeMs, count, flags] = [0, 0, 0, 0];
+    let startMs = 0;
+    let timeMs = 0;
+    let count = 0;
+    let flags = 0;
     let sum: number | undefined;
     while (reader.next()) {
       if (reader.field === 9) this.#takeAttributes();
@@ -151,7 +154,13 @@ export class DataPointReader {
   exponential(): ExponentialPoint {
     const reader = this.#point;
     let exemplars = noExemplars;
-    let [startMs, timeMs, count, scale, zeroCount, zeroThreshold, flags] = [0, 0, 0, 0, 0, 0, 0];
+    let startMs = 0;
+    let timeMs = 0;
+    let count = 0;
+    let scale = 0;
+    let zeroCount = 0;
+    let zeroThreshold = 0;
+    let flags = 0;
     let sum: number | undefined;
     let positive: DenseBuckets = { offset: 0, counts: [] };
     let negative = positive;
@@ -188,7 +197,11 @@ export class DataPointReader {
   summary(): SummaryPoint {
     const reader = this.#point;
     const quantiles: { quantile: number; value: number }[] = [];
-    let [startMs, timeMs, count, sum, flags] = [0, 0, 0, 0, 0];
+    let startMs = 0;
+    let timeMs = 0;
+    let count = 0;
+    let sum = 0;
+    let flags = 0;
     while (reader.next()) {
       if (reader.field === 7) this.#takeAttributes();
       else if (reader.field === 2) startMs = reader.milliseconds();
@@ -219,7 +232,8 @@ function readBuckets(reader: FieldReader): DenseBuckets {
 }
 
 function readQuantile(reader: FieldReader): { quantile: number; value: number } {
-  let [quantile, value] = [0, 0];
+  let quantile = 0;
+  let value = 0;
   while (reader.next()) {
     if (reader.field === 1) quantile = reader.double();
     else if (reader.field === 2) value = reader.double();

@@ -37,7 +37,8 @@ export function decodeHistogramChunk(encoding: number, data: Uint8Array): TimedH
   if (data.length < 3) throw corruptChunk('it is too short');
   const reader = new BitReader();
   reader.open(data);
-  const [word, third] = [reader.bits(16), reader.bits(8)];
+  const word = reader.bits(16);
+  const third = reader.bits(8);
   // Start timestamps need the third byte, so the flags move into the highest bits of the number of samples.
   const samplesCount = hasStarts ? word & 0x3fff : word;
   const isGauge = (hasStarts ? word >>> 14 : third >>> 6) === gaugeFlags;
@@ -46,7 +47,9 @@ export function decodeHistogramChunk(encoding: number, data: Uint8Array): TimedH
   const { schema, zeroThreshold, customBounds, positive, negative } = readLayout(reader);
   const newColumn = (): DoubleColumn | IntegerColumn => (hasFloatCounts ? new DoubleColumn() : new IntegerColumn());
   const time = new IntegerColumn();
-  const [count, zeroCount, sum] = [newColumn(), newColumn(), new DoubleColumn()];
+  const count = newColumn();
+  const zeroCount = newColumn();
+  const sum = new DoubleColumn();
   const [positiveSide, negativeSide] = [positive, negative].map((spans) => new Side(spans, hasFloatCounts)) as [
     Side,
     Side,

@@ -177,7 +177,9 @@ export class SampleSender {
 
   #grow(): void {
     const length = 2 * this.#timesMs.length;
-    const [places, timesMs, halves] = [this.#places, this.#timesMs, this.#halves];
+    const places = this.#places;
+    const timesMs = this.#timesMs;
+    const halves = this.#halves;
     this.#places = new Uint32Array(length);
     this.#places.set(places);
     this.#timesMs = new Float64Array(length);
@@ -257,7 +259,8 @@ export function checkedLabels(
   for (const [name, value] of labels.entries()) {
     if (!name.isWellFormed() || !value.isWellFormed())
       throw new TextProblem(`the label ${shortened(name)} is not valid Unicode`);
-    const [nameBytes, valueBytes] = [Buffer.byteLength(name), Buffer.byteLength(value)];
+    const nameBytes = Buffer.byteLength(name);
+    const valueBytes = Buffer.byteLength(value);
     if (nameBytes > limits.nameBytes) throw refuse(`the name of a label has ${nameBytes} bytes`);
     if (valueBytes > limits.valueBytes) throw refuse(`the label ${shortened(name)} has ${valueBytes} bytes`);
     allBytes += nameBytes + valueBytes + limits.bytesPerLabel;

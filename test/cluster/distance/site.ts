@@ -64,7 +64,8 @@ export class DistantSite {
 
   /** Sites share their machines, so each needs another `index` for its ports. It begins with the samples of the last hour. */
   static async start({ name, checkout }: Version, index: number, links: readonly SlowLink[]): Promise<DistantSite> {
-    const [httpPort, gossipPort] = [9080 + index, 7946 + 2 * index];
+    const httpPort = 9080 + index;
+    const gossipPort = 7946 + 2 * index;
     const clock = new AgedClock(windowAgeMs);
     const environment = clock.environmentIn(present(links[index], 'a link').machine.directory);
     const start = ({ address, machine }: SlowLink): Promise<ServerProcess> => {
@@ -166,7 +167,8 @@ export class DistantSite {
 
   /** Resolves with whether it has asked one owner. */
   async #draw(member: number): Promise<boolean> {
-    const [query, endMs] = [`sum by (namespace) (rate(${containersMetric}[5m]))`, this.#clock.nowMs()];
+    const query = `sum by (namespace) (rate(${containersMetric}[5m]))`;
+    const endMs = this.#clock.nowMs();
     const form = { query, start: seconds(endMs - hourMs), end: seconds(endMs), step: '60', explain: 'true' };
     const { result, explain } = await this.#matrix(member, 'query_range', form);
     if (result.length !== namespacesCount) throw new Error(`${result.length} of ${namespacesCount} series`);

@@ -58,7 +58,8 @@ function lineOf(
       requests.map(({ tookMs }) => tookMs).sort((a, b) => a - b),
       rank,
     );
-  const [medianMs, releaseMs] = [latencyMs(ours, 0.5), latencyMs(theirs, 0.5)];
+  const medianMs = latencyMs(ours, 0.5);
+  const releaseMs = latencyMs(theirs, 0.5);
   const share = ours.filter(({ isOfOneOwner }) => isOfOneOwner).length / ours.length;
   // A lost packet holds up the writes behind it for longer than a read waits.
   const isShareKept = phase.lossPercent > 0 || share >= oneOwnerFractionMin;

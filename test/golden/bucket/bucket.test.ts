@@ -16,7 +16,8 @@ import { modules, quietLog } from '../../crash/world.ts';
 const golden = (path: string): Uint8Array => new Uint8Array(readFileSync(join(import.meta.dirname, path)));
 
 test('a moved part opens with its objects, which also make a local part, and its store keeps its id', async () => {
-  const [disk, clock] = [new SimDisk(), new SimClock(0)];
+  const disk = new SimDisk();
+  const clock = new SimClock(0);
   const bucket = new SimBucket(clock);
   const write = (path: string, bytes: Uint8Array): void => disk.open(path, 'create').write(bytes, 0);
   for (const directory of ['parts', 'parts/1', 'joined']) disk.makeDirectory(directory);

@@ -106,7 +106,9 @@ holds(
   decodeNamingFragment,
 );
 
-const [zero, two, half] = ['0000000000000000', '0000000000000040', '000000000000e03f'];
+const zero = '0000000000000000';
+const two = '0000000000000040';
+const half = '000000000000e03f';
 holds<Fragment>(
   'a fragment with histograms',
   `02 00 03 09 02 00 00 00

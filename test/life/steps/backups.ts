@@ -103,7 +103,8 @@ export const restore: Step = async (scene) => {
   const { kept, place } = owner.plan.archive;
   if (kept.length === 0 || place.unmounted) return undefined;
   const chosen = pick(random, [pick(random, kept), ...kept.slice(-1)]);
-  const [{ id }, startMs] = [pick(random, life.series), pick(random, life.daysMs)];
+  const { id } = pick(random, life.series);
+  const startMs = pick(random, life.daysMs);
   const selected = {
     words: [`{id="${id}"}`, `--start=${dayText(startMs)}`],
     choice: (cell) => cell.series === id && cell.timeMs >= startMs,

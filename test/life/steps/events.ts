@@ -9,7 +9,8 @@ import type { Scene, Step } from './step.ts';
 
 function passing(hours: readonly number[]): Step {
   return async ({ life, random }) => {
-    const [beganMs, durationMs] = [life.around.nowMs, pick(random, hours) * hourMs];
+    const beganMs = life.around.nowMs;
+    const durationMs = pick(random, hours) * hourMs;
     await life.pass(durationMs);
     for (const site of life.sites) {
       const { archive } = site.plan;
@@ -76,7 +77,8 @@ export const removeNode: Step = async (scene) => {
 export const tryCopy: Step = async ({ life, site, random }) => {
   const copy = life.copies.get(site);
   if (!copy) {
-    const [original, made] = [site.anyNode(random), new Machine(life.around)];
+    const original = site.anyNode(random);
+    const made = new Machine(life.around);
     const { identityText } = made.disk;
     made.disk = Object.assign(original.disk.afterCrash(new SeededRandom(random.uint32())), { identityText });
     life.copies.set(site, made);

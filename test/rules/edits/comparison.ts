@@ -46,9 +46,11 @@ function compare(
   changes: ReadonlyMap<string, Change>,
   skippingTeams: readonly string[],
 ): Omit<Outcome, 'counts'> {
-  const [differences, courses] = [[] as string[], { agreed: 0, interrupted: 0 }];
+  const differences = [] as string[];
+  const courses = { agreed: 0, interrupted: 0 };
   for (const [key, { team }] of new Map([...ours, ...theirs])) {
-    const [got = [absent], reference = [absent]] = [ours.get(key)?.states, theirs.get(key)?.states];
+    const got = ours.get(key)?.states ?? [absent];
+    const reference = theirs.get(key)?.states ?? [absent];
     const { what, isMove } = changes.get(team) ?? assert.fail(`${key} belongs to no team`);
     const expected = isMove ? [...new Set([reference[0], reference.at(-1)])] : reference;
     const hasOnlyRepeated = isDeepStrictEqual([...new Set(got)], expected) && got.at(-1) === expected.at(-1);
@@ -105,7 +107,8 @@ class Comparison {
     // Longer than a removal waits, and than any step from one rule to the next.
     const restMs = (2 * (this.#plan.shortSeconds + 1) + 2) * secondMs;
     const appliedMs = Date.now();
-    let [last, changedMs]: [Courses[], number] = [[], appliedMs];
+    let last: Courses[] = [];
+    let changedMs: number = appliedMs;
     for (;;) {
       await sleep(secondMs);
       assert.ok(Date.now() < appliedMs + roundMsMax, 'the rules do not come to rest');

@@ -24,7 +24,8 @@ const rangesS = [900, 3_600, 21_600, 86_400, 604_800, 2_592_000, 31_536_000, all
 const rangeDefaultS = 3_600;
 
 export default function CardinalityPage() {
-  const [address, change] = [useAddress(), useAddressChange()];
+  const address = useAddress();
+  const change = useAddressChange();
   const filters = labelsIn(address);
   /** The label whose values are listed; '': those of all labels. */
   const label = address.get('values_of') ?? '';

@@ -34,7 +34,8 @@ const lists = Object.keys(listTitles) as List[];
 const unreadDays = ['35', '100', '400'] as const;
 
 export function Usage() {
-  const [filters, days] = [useFilters('usage', lists), useFilters('unread_days', unreadDays)];
+  const filters = useFilters('usage', lists);
+  const days = useFilters('unread_days', unreadDays);
   const { search, state: list = 'disk' } = filters;
   const parameters = {
     sort: list === 'series' ? 'series' : 'disk',
@@ -107,7 +108,8 @@ function Overview({ window, lack, tenants }: UsagePage) {
     tenants.reduce((sum, each) => sum + (valueOf(each) ?? 0), 0);
   const daysCount = Math.max(0, ...tenants.map(({ observedDaysCount }) => observedDaysCount));
   const unreadBytes = bytesText(totalOf((each) => each.unreadBytesPerDay));
-  const [unreadCount, untrackedCount] = [totalOf((each) => each.unreadCount), totalOf((each) => each.untrackedCount)];
+  const unreadCount = totalOf((each) => each.unreadCount);
+  const untrackedCount = totalOf((each) => each.untrackedCount);
   const estimatedCount = totalOf((each) => each.estimatedCount);
   const restarts = Map.groupBy(
     tenants,

@@ -28,7 +28,8 @@ const valuesShownMax = 12;
 const refreshMs = 15_000;
 
 export function MetricPage({ name }: { readonly name: string }) {
-  const [address, change] = [useAddress(), useAddressChange()];
+  const address = useAddress();
+  const change = useAddressChange();
   const rangeS = parseDuration(address.get('range') ?? '') ?? rangeDefaultS;
   const filters = labelsIn(address);
   const splitBy = address.get('split_by') ?? '';

@@ -34,7 +34,8 @@ export default function QueryPage() {
   const show = (next: readonly QueryState[], replace = false): void =>
     navigate(`/query?${writeAddress(...next)}`, { replace });
   const change = (index: number, changed: QueryState): void => {
-    const [next, slot] = [panels.with(index, changed), slotAt(index)];
+    const next = panels.with(index, changed);
+    const slot = slotAt(index);
     if (writeAddress(...next) !== writeAddress(...address)) show(next);
     else setSlots(slots.with(index, { ...slot, runsCount: slot.runsCount + 1 }));
   };

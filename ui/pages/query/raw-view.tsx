@@ -55,7 +55,8 @@ interface PlacedSeries {
 }
 
 function rowsOf(series: Series, common: Labels, nodesOf: ReadonlyMap<string, string>): Row[] {
-  const [{ metric }, values] = [series, samplesIn(series)];
+  const { metric } = series;
+  const values = samplesIn(series);
   const name = selectorOf(metric);
   const nodes = nodesOf.get(name) ?? '';
   const labels = withoutLabels(metric, common);

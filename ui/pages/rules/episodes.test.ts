@@ -15,10 +15,8 @@ test('an alert fires after `for`, and a gap begins it again unless the alert kee
 });
 
 test('an alert that fires now is an episode, once, also if no step has seen it', () => {
-  const [old, current] = [
-    { fromS: 0, toS: 60 },
-    { fromS: 590, toS: 600 },
-  ];
+  const old = { fromS: 0, toS: 60 };
+  const current = { fromS: 590, toS: 600 };
   assert.deepEqual(withCurrent([old], current), [old, current]);
   assert.deepEqual(withCurrent([old, { fromS: 540, toS: 660 }], current), [old, { fromS: 540, toS: 660 }]);
 });

@@ -15,7 +15,8 @@ interface Timing {
 export function episodesOf(timesS: readonly number[], { stepS, forS, keepFiringForS }: Timing): Episode[] {
   const keptS = Math.ceil(keepFiringForS / stepS) * stepS;
   const episodes: Episode[] = [];
-  let [activeS, lastS] = [0, Number.NEGATIVE_INFINITY];
+  let activeS = 0;
+  let lastS = Number.NEGATIVE_INFINITY;
   for (const timeS of timesS) {
     const last = episodes.at(-1);
     const isFiring = last !== undefined && timeS <= last.toS;

@@ -55,7 +55,8 @@ class NodeClient implements PrometheusClient {
       (await metricNames(ageMsMax)).search(this.#dotted ?? typed, namesOfferedMax);
     const known = await search();
     const { found, count } = known.count > 0 ? known : await search(youngNamesMs);
-    [this.isCut, this.offersMetrics] = [count > found.length, true];
+    this.isCut = count > found.length;
+    this.offersMetrics = true;
     return [...found];
   }
 

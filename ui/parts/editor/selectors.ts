@@ -62,7 +62,8 @@ export function subjectOf(node: SyntaxNode): SyntaxNode {
 }
 
 function timingOf(selector: SyntaxNode, expression: string): Pick<Selection, 'offsetS' | 'atS'> {
-  let [offsetS, atS]: [number, number | undefined] = [0, undefined];
+  let offsetS: number = 0;
+  let atS: number | undefined = undefined;
   // An `@` makes a selector independent of the subqueries around it.
   for (let node = selector.parent; node && (atS === undefined || modifiers.test(node.name)); node = node.parent) {
     const keyword = node.getChild('Offset') ?? node.getChild('At');
@@ -81,14 +82,13 @@ export function selectionOf(selector: SyntaxNode, expression: string): Selection
     text: unquoted(textOf(node)),
     replacedBy: (text) => expression.slice(0, node.from) + spell(text) + expression.slice(node.to),
   });
-  const [plain, braces] = [selector.getChild('Identifier'), selector.getChild('LabelMatchers')];
+  const plain = selector.getChild('Identifier');
+  const braces = selector.getChild('LabelMatchers');
   const matchers = ['UnquotedLabelMatcher', 'QuotedLabelMatcher'].flatMap((kind) => braces?.getChildren(kind) ?? []);
   const needed = matchers.flatMap((matcher) => {
-    const [name, operator, literal] = [
-      matcher.firstChild,
-      matcher.getChild('MatchOp'),
-      matcher.getChild('StringLiteral'),
-    ];
+    const name = matcher.firstChild;
+    const operator = matcher.getChild('MatchOp');
+    const literal = matcher.getChild('StringLiteral');
     if (!name || !operator || !literal || textOf(operator).startsWith('!') || unquoted(textOf(literal)) === '')
       return [];
     return { label: written(name, labelText), value: textOf(operator) === '=' ? written(literal, quoted) : undefined };

@@ -17,7 +17,8 @@ export function drawExemplars(plot: uPlot, exemplars: readonly Exemplar[], isDar
   Object.assign(ctx, { strokeStyle: styleColour(plot.root, '--page'), lineWidth: devicePixelRatio });
   ctx.setLineDash([]);
   for (const { timeS, value, line } of exemplars) {
-    const [x, y] = [plot.valToPos(timeS, 'x', true), plot.valToPos(value, 'y', true)];
+    const x = plot.valToPos(timeS, 'x', true);
+    const y = plot.valToPos(value, 'y', true);
     const cell = Math.round(x / radius) * 2 ** 16 + Math.round(y / radius);
     if (taken.has(cell)) continue;
     taken.add(cell);
@@ -43,7 +44,8 @@ export function exemplarNear(
   leftPx: number,
   topPx: number,
 ): Exemplar | undefined {
-  let [nearest, leastPx]: [Exemplar | undefined, number] = [undefined, reachPx];
+  let nearest: Exemplar | undefined = undefined;
+  let leastPx: number = reachPx;
   for (const each of exemplars) {
     const distancePx = Math.hypot(plot.valToPos(each.timeS, 'x') - leftPx, plot.valToPos(each.value, 'y') - topPx);
     if (distancePx < leastPx) [nearest, leastPx] = [each, distancePx];

@@ -77,7 +77,8 @@ test('all colours of lines differ for everybody, and stand out from the page', (
     for (const [name, sight] of Object.entries(sights)) {
       for (const [index, first] of colours.entries()) {
         for (const second of colours.slice(index + 1)) {
-          const [a, b] = [seen(first, sight), seen(second, sight)];
+          const a = seen(first, sight);
+          const b = seen(second, sight);
           const distance = Math.hypot(a[0] - b[0], a[1] - b[1], a[2] - b[2]);
           assert.ok(distance > 0.08, `${theme}, ${name}: ${first} and ${second} differ by ${distance}`);
         }

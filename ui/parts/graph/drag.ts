@@ -24,7 +24,8 @@ export function followDrags(element: HTMLElement, listener: DragListener): void 
   let press: PointerEvent | undefined;
   const spanTo = (event: PointerEvent): DragSpan | undefined => {
     if (!press || Math.abs(event.clientX - press.clientX) < dragMinPx) return undefined;
-    const [from, to] = [fractionOf(element, press), fractionOf(element, event)];
+    const from = fractionOf(element, press);
+    const to = fractionOf(element, event);
     return from < to ? [from, to] : [to, from];
   };
   const end = (span: DragSpan | undefined): void => {

@@ -23,7 +23,8 @@ export function stack(lines: readonly (readonly (number | null)[])[], isShown: (
     return values.map((value, index) => {
       if (value === null) return null;
       if (value !== 0) isBelow = value < 0;
-      const [top, bottom] = [tops[index] ?? 0, bottoms[index] ?? 0];
+      const top = tops[index] ?? 0;
+      const bottom = bottoms[index] ?? 0;
       const above = [top, top + Math.max(value, 0)] as const;
       const below = [bottom, bottom + Math.min(value, 0)] as const;
       [tops[index], bottoms[index]] = [above[1], below[1]];

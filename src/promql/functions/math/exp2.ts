@@ -4,9 +4,11 @@ import { scale } from './bits.ts';
 
 const ln2High = 0.6931471803691238;
 const ln2Low = 1.9082149292705877e-10;
-const [p1, p2, p3, p4, p5] = [
-  0.16666666666666666, -0.0027777777777015593, 6.613756321437934e-5, -1.6533902205465252e-6, 4.1381367970572385e-8,
-] as const;
+const p1 = 0.16666666666666666;
+const p2 = -0.0027777777777015593;
+const p3 = 6.613756321437934e-5;
+const p4 = -1.6533902205465252e-6;
+const p5 = 4.1381367970572385e-8;
 
 export function exp2(x: number): number {
   if (Number.isNaN(x)) return x;

@@ -39,7 +39,8 @@ for (const [name, rows] of byName) {
 
 /** value × 2^200, exact for values whose lowest bit weighs 2^-200 or more. */
 function scaled(value: number): bigint {
-  const [whole, fraction] = [Math.trunc(value), value - Math.trunc(value)];
+  const whole = Math.trunc(value);
+  const fraction = value - Math.trunc(value);
   return (
     (BigInt(whole) << 200n) + (BigInt(fraction * 2 ** 100) << 100n) + BigInt(((fraction * 2 ** 100) % 1) * 2 ** 100)
   );

@@ -10,7 +10,8 @@ import { AwsRefusal, mayPass, withRetries } from './retries.ts';
 
 const versions = { ec2: '2016-11-15', sts: '2011-06-15' };
 /** The keys of a role are asked for a quarter of an hour, which is the least, and renewed well before. */
-const [roleSeconds, roleRenewalMs] = [900, 10 * minuteMs];
+const roleSeconds = 900;
+const roleRenewalMs = 10 * minuteMs;
 const bodyLengthMax = 16 * mib;
 /** Of the heap for each character, while a response is parsed. */
 const parsingBytes = 10;
@@ -113,7 +114,8 @@ export class Ec2Api {
   }
 
   async #send(service: Service, form: QueryForm, keys: AccessKeys, stop: AbortSignal): Promise<XmlElement> {
-    const [region, url] = [await this.region(), await this.#urlOf(service)];
+    const region = await this.region();
+    const url = await this.#urlOf(service);
     // The signer would quote such a key in its error.
     if (/[^ -~]/.test(keys.accessKeyId + keys.sessionToken))
       throw new Error('a key has an invalid character; copy it again');

@@ -8,7 +8,8 @@ import type { SourcePorts } from '../source.ts';
 const throttlingCodes = /Throttl|RequestLimitExceeded|TooManyRequests/;
 /** The pauses add up to less than a minute for a throttled request, and to less than four seconds for a server that fails. */
 const repeatsMax = { throttled: 8, failed: 4 };
-const [firstPauseMs, pauseMsMax] = [secondMs / 4, 20 * secondMs];
+const firstPauseMs = secondMs / 4;
+const pauseMsMax = 20 * secondMs;
 
 /** It has only the code that AWS gives it, because AWS's message may quote a key. */
 export class AwsRefusal extends Error {

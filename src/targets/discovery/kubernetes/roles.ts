@@ -26,7 +26,8 @@ const addressOf = (host: string, port: number | undefined): TargetFields => ({
 const namesAfter = remembering((prefix) => remembering((key) => prefix + sanitized(key)));
 
 function mapFields(prefix: string, presentPrefix: string, texts: Readonly<Record<string, string>>): TargetFields {
-  const [nameOf, presentOf] = [namesAfter(prefix), namesAfter(presentPrefix)];
+  const nameOf = namesAfter(prefix);
+  const presentOf = namesAfter(presentPrefix);
   const fields: Record<string, string> = {};
   for (const [key, value] of Object.entries(texts)) {
     fields[nameOf(key)] = value;

@@ -125,7 +125,8 @@ export class KubernetesSource implements TargetSource {
       needsNode: this.#watches.some(({ order }) => order.kind === 'node'),
       namesJob: this.#given.attach_metadata?.job ?? false,
       find: <Kind extends ObjectKind>(kind: Kind, namespace: string, name: string) => {
-        const [watches, key] = [this.#watchesByKind.get(kind), objectKey({ namespace, name })];
+        const watches = this.#watchesByKind.get(kind);
+        const key = objectKey({ namespace, name });
         if (watches && !read.has(kind + key)) {
           const found = (dependences[read.size] ??= lookUp(watches, key) ?? isMissing(watches, key));
           read.set(kind + key, typeof found === 'function' ? undefined : found.read());
