@@ -29,7 +29,7 @@ export async function benchProof(options: BenchOptions, prometheus: string | und
     const server = await startPrometheus({
       binary: present(prometheus, 'a Prometheus on the PATH'),
       directory: join(directory, 'prometheus'),
-      // Its compactions would count as work for the proof.
+      // Prometheus's compactions would count as work for the proof.
       extraArguments: ['--storage.tsdb.max-block-duration=2h'],
     });
     const add = (what: string, unit: string, value: number) =>

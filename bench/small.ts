@@ -15,7 +15,7 @@ import { type BenchOptions, Measurements, rotated, scaled } from './run.ts';
 import { untilIdle, withArguments, withGroup } from './side-by-side.ts';
 
 const scrapesCount = 120;
-/** Of each kind of request. Only our nodes compile their code while they run. */
+/** The warm-up of each kind of request. Only our nodes compile their code while they run. */
 const warmUpsCount = 2500;
 /** The servers take turns with short loops, because the speed of a shared machine changes within seconds. */
 const looped = { turnsCount: 8, count: 100 };

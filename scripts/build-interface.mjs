@@ -73,7 +73,7 @@ function importedBy({ outputs }, files) {
 }
 
 function bundle(esbuild, directory) {
-  // It repeats the styles of the parts, which must come after those of pages.
+  // This bundle repeats the styles of the parts, which must come after those of pages.
   const later = esbuild.buildSync({ ...common, stdin: styleSource((path) => !path.startsWith('frame')), write: false });
   const script = esbuild.buildSync({
     ...common,

@@ -16,7 +16,7 @@ export const longFiles = () => testFolders.flatMap(testFilesIn).filter(isLong);
 /** Only a test that hangs takes so long, also on a slow machine. */
 export const hangMs = 20 * 60_000;
 
-/** These begin first, so that a run does not end with one of them alone. A run names its slowest files. */
+/** These files begin first, so that a run does not end with one of them alone. A run names its slowest files. */
 export const slowFiles = [
   'test/e2e/interop.long.test.ts',
   'test/e2e/last-release.long.test.ts',
@@ -111,7 +111,7 @@ export const nightlyStages = (seed) => [
     'trial flood',
     'trial arm',
   ],
-  // These judge by the clock, and need the machine for themselves.
+  // These trials judge by the clock, and need the machine for themselves.
   [`trial cluster wide ${seed}`],
   [`trial cluster overload ${seed}`],
   [`trial cluster twenty ${seed}`],

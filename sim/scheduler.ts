@@ -25,7 +25,7 @@ interface PlayedJob {
   readonly job: Job;
   readonly sizeBytes: number;
   readonly workMs: number;
-  /** Of its attempt. */
+  /** The start of its attempt. */
   sinceMs: number;
   isRetry: boolean;
   /** Undefined while it waits. The replica worker is 0. */
@@ -346,7 +346,7 @@ export class SchedulerWorld {
           this.#holdersCountOf(job.kind) >= Math.max(1, activeMax >> 1),
           'only slow rules keep a slow rule from a slot',
         );
-      // It may queue behind other reads, each of which begins in time and is short.
+      // A read may queue behind other reads, each of which begins in time and is short.
       if (job.kind === 'read') assert.ok(this.#nowMs - sinceMs <= 4 * secondMs, 'a read waits for memory only briefly');
     }
   }

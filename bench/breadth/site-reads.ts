@@ -28,7 +28,7 @@ const waysOut: readonly Read[] = [
   remoteRead('remote read of chunks', memory, 'chunks'),
   exported('jsonl', gauges),
   fetchedExport(gauges),
-  // These repeat the labels for each sample.
+  // These formats repeat the labels for each sample.
   exported('openmetrics', memory),
   exported('csv', memory),
 ];

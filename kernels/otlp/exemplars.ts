@@ -13,7 +13,7 @@ let charactersMax: u32 = 0;
 /** An entry has the start and the end of the message, and the value. The start is 0 once the exemplar has been written. */
 export let exemplarsCount: u32 = 0;
 
-// Of the exemplar that was read last. An id is empty if it has only zeros.
+// The fields of the exemplar that was read last. An id is empty if it has only zeros.
 let value: f64 = 0;
 let timeMs: u64 = 0;
 let trace: usize = 0;
@@ -21,7 +21,7 @@ let traceEnd: usize = 0;
 let span: usize = 0;
 let spanEnd: usize = 0;
 let attributeCharacters: u32 = 0;
-// Of the attribute that was read last.
+// The fields of the attribute that was read last.
 let key: usize = 0;
 let keyEnd: usize = 0;
 let text: usize = 0;

@@ -31,7 +31,7 @@ export { addRecord, setTable, setTexts } from './records';
 const temporalityDelta: u32 = 1;
 const temporalityCumulative: u32 = 2;
 
-// Of the present metric.
+// The state of the present metric.
 let kind: u32 = 0;
 let temporality: u32 = 0;
 /** The field of its next point, or one before that. */
@@ -41,7 +41,7 @@ let pointsEnd: usize = 0;
 let takenCount: u32 = 0;
 let leftCount: u32 = 0;
 
-// Of the present turn.
+// The state of the present turn.
 let seriesRoom: u32 = 0;
 let labelRoom: u32 = 0;
 let pointsCount: u32 = 0;

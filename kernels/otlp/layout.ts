@@ -27,7 +27,7 @@ export const reportAt: usize = scratchAt + 32;
 /** For each point that is left: the keys of its labels and of its shape, and a word that is 1 if they are valid. */
 export const leftAt: usize = 2048;
 export const leftBytes: usize = 48;
-/** Of the present point: the value of each series, its exemplars, the references of its labels, and its native histogram. */
+/** The buffers of the present point: the value of each series, its exemplars, the references of its labels, and its native histogram. */
 export const valuesAt: usize = leftAt + leftBytes * leftMax;
 export const exemplarsAt: usize = valuesAt + pointBytesMax;
 export const referencesAt: usize = exemplarsAt + 16 * exemplarsMax;

@@ -11,7 +11,7 @@ export const kindHistogram: u32 = 9;
 export const kindExponential: u32 = 10;
 export const kindSummary: u32 = 11;
 
-// Of the point that was read last.
+// The fields of the point that was read last.
 /** The fields of its attributes, which follow each other. */
 export let attributes: usize = 0;
 export let attributesEnd: usize = 0;

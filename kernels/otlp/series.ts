@@ -5,7 +5,7 @@ import { growthMax, nativeAt, outputBytes, referencesAt, seriesAt, symbolsAt, va
 import { bounds, boundsCount, nativeEnd, startMs, timeMs, valuesCount } from './points.ts';
 import { detailOf, emptyText, metricNameText, symbolBytesOf, textOf, textsCountOf } from './records.ts';
 
-/** Of a series besides the references to its labels, its native histogram and its exemplars. */
+/** The size of a series besides the references to its labels, its native histogram and its exemplars. */
 const seriesBytesMax: usize = 96;
 const referenceBytesMax: usize = 5;
 

@@ -52,7 +52,7 @@ const fixedBytesMax: usize = 64;
 
 /** The end of all canonical bytes of the request, which begin at `convertedAddress`. */
 export let convertedEnd: usize = 0;
-/** Of the last histogram that was converted. */
+/** The stand-in of the last histogram that was converted. */
 export let standIn: u64 = 0;
 
 export function clearConverted(): void {

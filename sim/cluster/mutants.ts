@@ -87,7 +87,7 @@ export interface Mutant extends Plant {
   readonly case?: Case;
   /** Where the search begins: a seed that has shown the bug. After a change of the code, a later seed may be the first. */
   readonly firstSeed?: number;
-  /** Its random events include changes of retention by selector. */
+  /** The run's random events include changes of retention by selector. */
   readonly changesEntries?: boolean;
 }
 

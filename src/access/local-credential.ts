@@ -13,7 +13,7 @@ export const localSecretName = 'admin-secret';
 export const localSecretBytes = 32;
 /** The response is the absolute path of the data directory. */
 export const dataDirectoryPath = '/-/data-directory';
-/** It differs from the prefix of tokens, so that a node takes a command behind a proxy for an anonymous client. */
+/** This prefix differs from the prefix of tokens, so that a node takes a command behind a proxy for an anonymous client. */
 export const localCredentialPrefix = 'timbala-local:';
 
 const textOf = ({ host, port }: SocketAddress): string => `${plainHost(host)} ${port}`;

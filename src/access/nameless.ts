@@ -10,7 +10,7 @@ import { authenticates, hasLogIn, type WebConfig } from './web-settings.ts';
 export interface AccessOptions {
   readonly web: WebConfig;
   readonly hasKey: boolean;
-  /** Of --allow-anonymous. Empty for `none`, and undefined if it has neither that nor roles. */
+  /** The roles of --allow-anonymous. Empty for `none`, and undefined if it has neither that nor roles. */
   readonly anonymousRoles: readonly Role[] | undefined;
 }
 

@@ -9,7 +9,7 @@ import { grants, type Role } from './roles.ts';
 import type { WebConfig } from './web-settings.ts';
 
 export interface Refusal {
-  /** It begins with its code. */
+  /** The reason begins with its code. */
   readonly reason: string;
   /** True if the cause is the client's credential, role or tenant, which an operator can correct. */
   readonly isOfCredential: boolean;

@@ -25,7 +25,7 @@ export interface WebConfig {
   readonly users: ReadonlyMap<string, string>;
   /** A user without an entry may read and write. */
   readonly roles: ReadonlyMap<string, readonly Role[]>;
-  /** Of a client that has a verified certificate, and no other credential. Undefined: it may read and write. */
+  /** The roles of a client that has a verified certificate, and no other credential. Undefined: it may read and write. */
   readonly certificateRoles: readonly Role[] | undefined;
   /** Only users that are bound. */
   readonly tenants: ReadonlyMap<string, Tenants>;

@@ -48,7 +48,7 @@ export interface SampleText extends NumberText {
 export interface ApiView extends SeriesView {
   /** Series and metadata are only theirs. The figures below are those of all tenants. */
   readonly tenants: Tenants;
-  /** Those of the warnings that tell of samples which are known to be missing. */
+  /** The warnings that tell of samples which are known to be missing. */
   lacks(): readonly string[];
   /** Metadata that this node has received for these metric families. */
   metadataOf(metrics: readonly string[]): Promise<MetadataPage['entries']>;

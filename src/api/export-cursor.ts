@@ -98,7 +98,7 @@ export function parseCursor(text: string): ExportCursor {
     if (numbers.every(Number.isSafeInteger) && lists.every(areTexts) && hasMetrics && (window?.spanMs ?? 1) > 0)
       return cursor;
   } catch {
-    // It is refused like any other text that no node has written.
+    // Such a text is refused like any other text that no node has written.
   }
   throw invalidParameter('cursor', 'no node has written this cursor');
 }

@@ -14,7 +14,7 @@ const dateTime = /^(\d{4}(?:-\d\d(?:-\d\d(?:T\d\d(?::\d\d(?::\d\d)?)?)?)?)?)(Z|[
 const firstOfYear = '0000-01-01T00:00:00';
 
 export interface ExportOrder {
-  /** They select each server of a pair on its own. */
+  /** The selectors select each server of a pair on its own. */
   readonly selectors: readonly (readonly Matcher[])[];
   readonly cursor: ExportCursor;
   readonly rowsPerLine: number;

@@ -17,7 +17,7 @@ export interface ShownTarget {
   readonly health: 'up' | 'down' | 'unknown';
   readonly scrapeInterval: string;
   readonly scrapeTimeout: string;
-  /** Of the last answer. */
+  /** The samples of the last answer. */
   readonly samplesCount: number;
   /** Not for `default`. */
   readonly tenant?: string;
@@ -42,7 +42,7 @@ export interface ShownRelabelStep {
   readonly rule: Readonly<Record<string, unknown>>;
   readonly output: Texts;
   readonly keep: boolean;
-  /** Its file and line. */
+  /** The step's file and line. */
   readonly place: string;
 }
 
@@ -54,11 +54,11 @@ export interface ShownRelabelSteps {
 
 export interface ShownJob extends Record<`${ShownTarget['health']}Count`, number> {
   readonly name: string;
-  /** These three are for operators. */
+  /** These three fields are for operators. */
   readonly droppedCount?: number;
   readonly place?: string;
   readonly problems?: readonly { readonly what: string; readonly remedy: string }[];
-  /** It is no job, but an object of the Prometheus Operator that has an error. */
+  /** The entry is no job, but an object of the Prometheus Operator that has an error. */
   readonly isRejected?: boolean;
 }
 

@@ -42,7 +42,7 @@ const checkpointIntervalMs = 2 * minuteMs;
 export interface BackupProgress {
   /** From 0 to 1, by the sizes of the windows. */
   readonly share: number;
-  /** Of the spans that were saved, as far as they have totals. */
+  /** The samples of the spans that were saved, as far as they have totals. */
   readonly samplesCount: number;
   readonly writtenBytes: number;
   /** The name of the span that is being looked at. */
@@ -92,7 +92,7 @@ interface Bases {
 class BackupRun {
   readonly #options: BackupOptions;
   readonly #facts: OriginFacts;
-  /** Those under which this run has written its list. Only a bucket that replaces no object makes it need more than one. */
+  /** The names under which this run has written its list. Only a bucket that replaces no object makes it need more than one. */
   readonly #names: string[] = [];
   #order: Pick<BackupList, 'number' | 'follows' | 'runsCount'> = {};
   /** The newest complete backup, without the spans that are damaged. */
@@ -188,7 +188,7 @@ class BackupRun {
     const later: SavedSpan[] = [];
     for (const { name } of others.slice(0, newest ? Math.min(2, others.indexOf(newest)) : 2)) {
       const list = await readList(objects, name);
-      // It has been finished meanwhile, so a prune may rely on it.
+      // The backup has been finished meanwhile, so a prune may rely on it.
       if (list?.state === 'complete') return this.#readBases();
       later.push(...(list?.spans ?? []));
     }

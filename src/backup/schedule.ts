@@ -37,7 +37,7 @@ export interface ScheduleStatus {
   /** The newest complete backup of this cluster, whoever has made it. Null if there is none, or the place has not been read. */
   readonly last: { readonly name: string; readonly beganMs: number; readonly sizeBytes: number } | null;
   readonly nextMs: number;
-  /** Of a run of this node. */
+  /** The progress of a run of this node. */
   readonly progress: BackupProgress | null;
   /** Why this node's last attempt has failed, until a backup has succeeded. */
   readonly failure: string | null;

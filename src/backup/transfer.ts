@@ -94,7 +94,7 @@ export class SampleTransfer {
     let daysCount = 0;
     let samplesCount = 0;
     let restoredFromMs = Infinity;
-    /** Of the day that was looked at last. */
+    /** The deletes of the day that was looked at last. */
     let skipped: readonly RememberedDelete[] = [];
     // First, so that no corrected value is there without the delete that protects it.
     if (this.#handedOn.length > 0) await destination.storeDeletes(this.#handedOn);

@@ -45,7 +45,7 @@ export class CommandOptions {
   /** Arguments that are not options. */
   readonly words: readonly string[];
   readonly isHelpWanted: boolean;
-  /** Of the node that is asked. */
+  /** The address of the node that is asked. */
   readonly httpAddress: string;
   readonly #usage: string;
   readonly #given = new Map<string, string[]>();

@@ -9,7 +9,7 @@ import { demandCertainRange } from './time-option.ts';
 
 type DeletePorts = ConfirmPorts & { readonly clock: Pick<Clock, 'nowMs'> };
 
-/** Of /api/v1/admin/tsdb/delete_series/preview. */
+/** The answer of /api/v1/admin/tsdb/delete_series/preview. */
 interface Preview {
   readonly endMs: number;
   readonly rewrittenSelectors?: readonly string[];

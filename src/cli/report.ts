@@ -40,7 +40,7 @@ interface Item {
   readonly path: string;
   /** Throws if the body is not that of a node. */
   readonly contentOf: (body: Buffer) => Uint8Array;
-  /** Of a profile. */
+  /** The duration of a profile. */
   readonly seconds?: number;
 }
 

@@ -185,7 +185,7 @@ export async function restoreNamedDocuments(command: DocumentsAction, ports: Bac
   const node = nodeAt(command.httpAddress);
   const limits = documents.find(({ name }) => name === limitsName);
   if (limits) {
-    // Its limits of series and its drops have no preview.
+    // The backup's limits of series and its drops have no preview.
     print(`The limits of ${origin.place}:\n${limits.text.trimEnd().replaceAll(/^/gm, '  ')}\n`);
     await confirmRetention(node, limits.text, command.isConfirmed, { print, ask });
   }

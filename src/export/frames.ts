@@ -11,7 +11,7 @@ export interface ExportNote {
   /** The finished fraction of the export, from 0 to 1. */
   readonly fraction: number;
   readonly samplesCount: number;
-  /** Those that were left out. */
+  /** The histograms that were left out. */
   readonly histogramsCount: number;
   /** Why samples may be missing. */
   readonly warnings: readonly string[];

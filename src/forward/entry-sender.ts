@@ -25,7 +25,7 @@ import type { ForwardEntry } from './settings/index.ts';
 /** A round may take this for each sample of `max_samples_per_send`, so it grows with that setting. */
 const roundBytesPerSample = 4 * kib;
 const roundBytesMin = 8 * mib;
-/** Of an entry's memory. The rest is for its cache. */
+/** A round's part of an entry's memory. The rest is for its cache. */
 const roundFractionMax = 0.25;
 const metadataFraction = 0.1;
 /** How far old probes look beyond a round. Each target has had a scrape by then, and no receiver's head moves far ahead of the round. */
@@ -79,7 +79,7 @@ interface Destination extends EntryTerms {
   readonly orderCheck: OrderCheck | undefined;
 }
 
-/** It is replaced whenever a round is given up, because the cache takes the samples of that round for sent. */
+/** An attempt is replaced whenever a round is given up, because the cache takes the samples of that round for sent. */
 interface SendAttempt extends Destination {
   readonly cache: OutgoingCache;
   readonly round: SendRound;

@@ -18,7 +18,7 @@ const syncMs = 8 * secondMs;
 const drainMs = 5 * secondMs;
 /** An entry that was removed by mistake loses nothing if it is back within this time. */
 export const removedKeptMs = hourMs;
-/** Of the memory: for batches that find no room on the disk. The entries share the rest. */
+/** The fraction of the memory for batches that find no room on the disk. The entries share the rest. */
 const queueFraction = 0.1;
 /** The growth of the queue is averaged over one to two of these periods. Less than a minute may not have a scrape of each target. */
 const growthMs = hourMs / 2;
@@ -154,7 +154,7 @@ export class Forwarder {
     const { end } = this.#queue;
     const nowMs = this.#ports.clock.nowMs();
     if (cursor.removedMs === undefined || cursor.tenant !== tenant) return;
-    // Its last round may still be accepted.
+    // The former sender's last round may still be accepted.
     await former.send();
     if (cursor.position >= end) return;
     const times = former.unsentTimes(end, nowMs);

@@ -13,7 +13,7 @@ export class LoopWatch {
   #startMs = -Infinity;
   #orderedCount = 0;
   #lateCount = 0;
-  /** Of the periods in a row that were nearly all late. */
+  /** The number of periods in a row that were nearly all late. */
   #periodsCount = 0;
 
   constructor(clock: Clock) {

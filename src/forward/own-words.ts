@@ -8,7 +8,7 @@ const pattern = ({ raw }: TemplateStringsArray, ...parts: readonly RegExp[]): Re
 const insideQuotes = /(?:[^"\\]|\\.)*/;
 const quoted = pattern`"${insideQuotes}"?`;
 const insideBraces = pattern`(?:${quoted}|[^"}])*\}?`;
-/** It tells a label set from an object of JSON, whose first name is followed by a colon. */
+/** This pattern tells a label set from an object of JSON, whose first name is followed by a colon. */
 const firstLabel = pattern`\s*(?:[\w.]+|"${insideQuotes}")\s*(?:[=,}]|$)`;
 const series = pattern`(?<![\w:.])[\w:.]*\{(?=${firstLabel})${insideBraces}`;
 const seriesWithoutLabels = /(?<=(?:from|for) series )[\w:.]+(?![\w:.{])/;

@@ -9,7 +9,7 @@ const spansMax = 100;
 export interface PushedSpan extends SampleTimes {
   readonly start: number;
   readonly end: number;
-  /** Of its last batch. */
+  /** The time of its last batch. */
   readonly queuedMs: number;
 }
 

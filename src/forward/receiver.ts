@@ -24,7 +24,7 @@ const lateTarget = 2 ** 32;
 export interface RetriedFailure extends ReceiverFailure {
   readonly blame: Blame;
   readonly areOthersAccepted: boolean;
-  /** Of the request's targets, if other samples are accepted. */
+  /** The selectors of the request's targets, if other samples are accepted. */
   readonly selectors?: readonly string[] | undefined;
 }
 

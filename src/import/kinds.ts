@@ -18,7 +18,7 @@ export interface Assumptions {
   readonly againstName: Readonly<Record<Kind, readonly string[]>>;
   /** By the name, because the aggregates can't tell. */
   readonly byName: Readonly<Record<Kind, readonly string[]>>;
-  /** Their series are of both kinds. */
+  /** These metrics' series are of both kinds. */
   readonly mixed: readonly string[];
 }
 
@@ -141,7 +141,7 @@ export class Kinds {
 const refused = (what: string): TimbalaError =>
   new TimbalaError('COMMAND_INVALID', `${what}; correct the flag, and import again`);
 
-/** Of each wanted series, once for each of its blocks. */
+/** The behaviour of each wanted series, once for each of its blocks. */
 async function* behaviours(
   source: ImportSource,
   blocks: readonly BlockMeta[],

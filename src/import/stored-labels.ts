@@ -14,7 +14,7 @@ export type RawLabel = readonly [name: Uint8Array, value: Uint8Array] & { field?
 
 /** The replica label that every node knows. */
 export const ownReplicaLabel = '__replica__';
-/** Its value in the samples that are made of downsampled blocks. */
+/** The label's value in the samples that are made of downsampled blocks. */
 export const derivedReplica = 'downsampled';
 export const boundLabels = ['le', 'quantile'];
 
@@ -22,7 +22,7 @@ export const boundLabels = ['le', 'quantile'];
 const internalLabels = ['__org_id__', '__ingester_id__', '__shard_id__', '__compactor_shard_id__', '__out_of_order__'];
 
 export interface LabelChoices {
-  /** Those of `--label`. An empty value leaves out an external label of blocks. */
+  /** The labels of `--label`. An empty value leaves out an external label of blocks. */
   readonly labels: LabelPairs;
   /** The node's `--replica-labels`, as far as they are known. */
   readonly replicaLabels: readonly string[];

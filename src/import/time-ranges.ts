@@ -14,7 +14,7 @@ export function isInRanges(ranges: readonly SourceRange[], timeMs: number): bool
   return false;
 }
 
-/** It ends before its start if the two have no time in common. */
+/** The result ends before its start if the two have no time in common. */
 export const commonRange = (a: SourceRange, b: SourceRange): SourceRange => ({
   startMs: Math.max(a.startMs, b.startMs),
   endMs: Math.min(a.endMs, b.endMs),

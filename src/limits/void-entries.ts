@@ -15,9 +15,9 @@ interface ScopedEntry extends RetentionEntry {
 export interface VoidEntry {
   /** Undefined: it is at the top level. */
   readonly tenant: string | undefined;
-  /** Its position in that list. */
+  /** The entry's position in that list. */
   readonly index: number;
-  /** It names both entries, and stays the same while they do. */
+  /** The text names both entries, and stays the same while they do. */
   readonly what: string;
   readonly remedy: string;
 }

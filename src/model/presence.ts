@@ -7,7 +7,7 @@ import { ownJob } from './own-metrics.ts';
 
 export const presenceName = 'timbala_presence';
 const siteLabel = 'site_id';
-/** Its value has a hash for each job and each recorded metric, so that a thousand rules need only ten series. */
+/** The label's value has a hash for each job and each recorded metric, so that a thousand rules need only ten series. */
 const workLabel = 'work';
 const hashesPerSeries = 100;
 const hashLength = 9;

@@ -20,7 +20,7 @@ export interface BlockColumns {
 interface Deferred {
   readonly source: BlockSource;
   readonly indexes: number[];
-  /** Their numbers in the block. */
+  /** The numbers of these series in the block. */
   readonly numbers: number[];
 }
 

@@ -48,7 +48,7 @@ export interface ClientOptions {
   readonly tlsFiles?: TlsFiles | undefined;
   /** Undefined: none. */
   readonly proxy?: ClientProxy | undefined;
-  /** Of the answer. By default some dozen kilobytes. */
+  /** The largest body of the answer. By default some dozen kilobytes. */
   readonly bodyLengthMax?: number;
   /** True: a success resolves at once, without its body. Any other answer resolves with as much of its body as arrives in time. */
   readonly isStatusEnough?: boolean;

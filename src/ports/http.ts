@@ -43,7 +43,7 @@ export interface HttpRequest {
   readonly tenants?: readonly string[] | 'all';
   /** The tenant, if it has exactly one. A request that stores or deletes samples always has. */
   readonly tenant?: string | undefined;
-  /** It sees only the series that match any of these selectors. Undefined: its user is not restricted. */
+  /** The request sees only the series that match any of these selectors. Undefined: its user is not restricted. */
   readonly permitted?: readonly (readonly (readonly [string, '=' | '!=' | '=~' | '!~', string])[])[] | undefined;
   /** True if its user or token is bound to tenants. */
   readonly isBound?: boolean;

@@ -21,7 +21,7 @@ export interface Naming {
   readonly replicaLabels: ReplicaLabels;
   /** The labels that the foreign side hides from its users. */
   readonly foreignReplicaNames: readonly string[];
-  /** Those of a Prometheus, which does not show them on its series. */
+  /** The external labels of a Prometheus, which does not show them on its series. */
   readonly externalLabels: Labels;
 }
 

@@ -5,7 +5,7 @@ import { type AskedNode, connectionFailure, errorIn, jsonIn, requestNode } from 
 import { Labels, type Matcher, metricNameLabel } from '../model/index.ts';
 import { parseGoFloat } from '../promql/numbers/index.ts';
 
-/** It includes its start and excludes its end, as the windows of Thanos do. */
+/** An interval includes its start and excludes its end, as the windows of Thanos do. */
 export interface Interval {
   readonly startMs: number;
   readonly endMs: number;

@@ -12,7 +12,7 @@ export interface SideAddresses {
   readonly foreignAddress: string;
   readonly httpAddress: string;
   readonly tenant?: string | undefined;
-  /** They narrow the proof. */
+  /** These matchers narrow the proof. */
   readonly matchers: readonly Matcher[];
 }
 
@@ -26,7 +26,7 @@ export interface MetricSlice extends Interval {
 type Flags = Readonly<Record<string, string>>;
 
 const notOwn = new Matcher('job', '!=', ownJob);
-/** These show every copy, and keep the proof from marking all metrics as used. */
+/** These matchers show every copy, and keep the proof from marking all metrics as used. */
 const inTimbala = [new Matcher('__replica__', '=~', '.*'), new Matcher('__ignore_usage__', '=', '')];
 const dividingNames = ['job', 'instance', 'namespace'];
 const partsCount = 8;

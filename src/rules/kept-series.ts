@@ -8,7 +8,7 @@ import type { RecordingRule } from './definitions.ts';
 export class KeptLabels extends Labels {
   /** The number of the last result that had them. */
   seenIn = 0;
-  /** Their fields in a write, with a character for each byte. A string takes less memory than an array. */
+  /** The labels' fields in a write, with a character for each byte. A string takes less memory than an array. */
   fields: string | undefined = undefined;
 }
 

@@ -32,7 +32,7 @@ import { Claims, type GroupProgress, newestStoredIn, readProgress, writeProgress
 import { lookBackMs } from './stored-state.ts';
 
 export interface RunnerTerms {
-  /** Those of this node, of all tenants. */
+  /** The groups of this node, of all tenants. */
   readonly allGroups: () => readonly RuleGroup[];
   /** True if the group is new to the node. Its earlier slots were then never due, even if it has run before. */
   readonly isAdded: boolean;

@@ -108,7 +108,7 @@ function applyToWorkers(draft: DecisionDraft, event: Exclude<SchedulerEvent, { i
   if (event.kind === 'answer-began') worker.answersCount++;
   if (event.kind === 'answer-ended') worker.answersCount--;
   if (event.kind !== 'died') return;
-  // Its jobs fail, and each is then told as `ended`.
+  // The worker's jobs fail, and each is then told as `ended`.
   state.workers = state.workers.filter((each) => each !== worker);
   state.restartMs = facts.nowMs + restartDelayMs;
 }

@@ -6,7 +6,7 @@ export interface SchedulerLimits {
   readonly activeMax: number;
   /** Workers for clients. It is also the number of processors that queries may use. */
   readonly workersMax: number;
-  /** Of the whole node. */
+  /** The memory of the whole node. */
   readonly memoryBytes: number;
   /** As in the memory plan: all jobs together; one query; one query in a further worker; and what large ones leave to small ones. */
   readonly budget: Readonly<Record<'bytesMax' | 'queryBytesMax' | 'shareBytesMax' | 'forSmallBytes', number>>;
@@ -41,7 +41,7 @@ export interface WorkerState {
   /** A worker for rules gets only its kind, and untried rules count as slow. One for clients gets every kind but long rules. */
   readonly serves: 'clients' | Exclude<RuleKind, 'untried-rule'>;
   readonly startedMs: number;
-  /** It has responded once. Before that it waits for the list of data files, which a flush may delay for minutes. */
+  /** The worker has responded once. Before that it waits for the list of data files, which a flush may delay for minutes. */
   isOpen: boolean;
   isPinged: boolean;
   /** When it last became busy or idle. */

@@ -86,7 +86,7 @@ const table: Readonly<Record<Access, Partial<Record<RouteTenancy, readonly strin
   },
 };
 
-/** They need `admin`, but change nothing. */
+/** These routes need `admin`, but change nothing. */
 const adminReads = ['/api/v1/admin/tokens', '/api/v1/admin/cluster/room', '/debug/pprof/heap', '/debug/pprof/profile'];
 
 /** The handlers are created, but not called. */
@@ -215,7 +215,7 @@ test('by default no other origin reads, and a browser without a login must use a
 });
 
 test('probes answer HEAD and OPTIONS with the status of GET', async () => {
-  // Its peer does not run, so it never becomes ready.
+  // The node's peer does not run, so it never becomes ready.
   const { node, url } = await startTestNode(undefined, {
     'gossip-bind-addr': await freeAddress(),
     peers: await freeAddress(),

@@ -14,7 +14,7 @@ type Times = readonly (readonly [startMs: number, endMs: number])[];
 const scratch = new Scratch();
 const firstMs = daysAgoMs(4);
 const always: Times = [[firstMs, daysAgoMs(1)]];
-/** It has a whole day, and begins and ends within others. */
+/** The outage has a whole day, and begins and ends within others. */
 const outage = { startMs: daysAgoMs(3) - 5 * hourMs, endMs: daysAgoMs(2) + 3 * hourMs };
 const withOutage: Times = [
   [firstMs, outage.startMs],
@@ -54,7 +54,7 @@ test('only an outage is filled, without loopback targets, also from a backup and
   await timbala(['backup', `--to=${backups}`, `--http-addr=${healthy}`]);
   for (const source of [healthy, backups]) {
     const returned = await site(t, 'b', [job('shop')], withOutage, 2);
-    // Its rules have recorded the last hour of the outage, from missing data.
+    // The returned site's rules have recorded the last hour of the outage, from missing data.
     await write(returned, upOf('web-1', [[outage.endMs - hourMs, outage.endMs]], 2));
     await timbala(['delete', '{job="timbala"}', '--yes', `--http-addr=${returned}`]);
     const page = await timbala(['sync', source, returned, '--deleted=skip']);

@@ -32,7 +32,7 @@ async function start(t: Ending, launch: LaunchOptions): Promise<ServerProcess> {
   return node;
 }
 
-/** It keeps the samples that it accepts. A GET is a scrape, whose value is its number. */
+/** The receiver keeps the samples that it accepts. A GET is a scrape, whose value is its number. */
 async function startReceiver(t: Ending) {
   const receiver = { status: 503, scrapesCount: 0, samples: [] as WrittenSample[] };
   const address = await serve(t, async (request, response) => {
@@ -130,7 +130,7 @@ test(
     const node = await start(t, onSmallDisk(launch, directory, 400 * mib));
     const startMs = Date.now() - 2 * hourMs;
     const { bodies, samplesCount } = prepareLoad({ ...loadDefaults, targetsCount: 50, startMs, durationMs: hourMs });
-    // It throws if a write fails.
+    // The sender throws if a write fails.
     const { retriesCount } = await send(node.url, bodies);
     const { line = '' } = await eventually(async () => {
       const { problems } = await statusOf(node.url);

@@ -89,7 +89,7 @@ test('two live sites of three members page without each other, and sync fills an
     '/mnt/backups/site-a': backups,
     'site-b:9080': b.url,
   });
-  // Its clock is behind, so it must not begin within the restored samples.
+  // The site's clock is behind, so it must not begin within the restored samples.
   await sleep(10 * secondMs);
   scratch.write('b.yml', file);
   await untilResult(b.url, 'count(count by (site_id) (timbala_presence)) == 2');

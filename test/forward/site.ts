@@ -42,7 +42,7 @@ export function goldenDisk(fileName: string): SimDisk {
   return disk;
 }
 
-/** Its segments take about five batches. */
+/** This disk's segments take about five batches. */
 export const smallDisk = (): SimDisk => Object.assign(new SimDisk(), { capacityBytes: 64 * kib });
 
 export type SiteResponse = number | Partial<HttpClientAnswer> | 'hang';

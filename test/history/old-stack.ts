@@ -296,7 +296,7 @@ export class OldStack {
     ]);
   }
 
-  /** Its directory overlaps the bucket by the raw era. */
+  /** The server's directory overlaps the bucket by the raw era. */
   async #startServer(replica: 'a' | 'b'): Promise<void> {
     const expired = join(this.directory, `${replica}-expired`);
     const own = this.directoryOf(replica);

@@ -20,7 +20,7 @@ let node: ServerProcess;
 
 const timesUntil = (endMs: number, count: number, stepMs: number): number[] =>
   Array.from({ length: count }, (_, index) => endMs - (count - 1 - index) * stepMs);
-/** It reaches into the future, so that the last test of a slow run still finds current samples. */
+/** The hour reaches into the future, so that the last test of a slow run still finds current samples. */
 const lastHour = timesUntil(nowMs + 8 * minuteMs, 70, minuteMs);
 
 function series(labels: readonly string[], timestampsMs: number[], valueAt: (index: number) => number = () => 1) {

@@ -80,7 +80,7 @@ test('native histograms are left out only on request', async (t) => {
 test('an export that waits for its client is listed, holds up no query, and never looks complete if it is ended', async (t) => {
   const node = await start(t);
   await writeLoad(node.url, 50, 6000);
-  // Its lines are far more than the buffers of a socket take.
+  // The export's lines are far more than the buffers of a socket take.
   const url = exportUrl(node, 'match[]=load&max_rows_per_line=1');
   const read = await begun(url);
   const ended = await begun(url);

@@ -33,7 +33,7 @@ export async function serve(t: Ending, listener: RequestListener): Promise<strin
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** It is removed when the process ends, after the servers that use it. */
+/** The folder is removed when the process ends, after the servers that use it. */
 export function scratchFolder(): string {
   const folder = temporaryDirectory('scrape');
   process.setMaxListeners(0).on('exit', () => removeDirectory(folder));

@@ -28,7 +28,7 @@ export const readers = {
     series: ['{namespace="shop"}', '{job="node"}'],
     sees: ({ namespace, job }) => namespace === 'shop' || job === 'node',
   },
-  // Its first selector is that of `overlapping`, so both merge the same cached list.
+  // This reader's first selector is that of `overlapping`, so both merge the same cached list.
   other: {
     series: ['{namespace=~"ax.+"}', '{job="node"}'],
     sees: ({ namespace, job }) => namespace === 'axb' || job === 'node',
@@ -189,7 +189,7 @@ export const questions: readonly Question[] = [
   }),
 ];
 
-/** It names nodes, so only a single node gives the answer of another. */
+/** This answer names nodes, so only a single node gives the answer of another. */
 export const placedSeries = api('series/nodes', all);
 
 /** On a busy machine, members miss each other's deadlines, and rightly refuse to answer. */

@@ -28,7 +28,7 @@ const level = windowWidthsMs.length - 1;
 /** Above the numbers of the parts that a new node has written itself. */
 const firstPartId = 1000;
 
-/** Of the parts of a history, the newest first. */
+/** The paths of the parts of a history, the newest first. */
 export const historyPaths = ({ windowsCount }: HistoryShape): string[] =>
   Array.from({ length: windowsCount }, (_, age) => `parts/${firstPartId + age}`);
 

@@ -6,7 +6,7 @@ export const instance = 'a:9080';
 export type Series = Readonly<Record<string, string>>;
 
 export interface AlertCase {
-  /** Of the one alert that fires. */
+  /** The labels of the one alert that fires. */
   readonly labels: Readonly<Record<string, string>>;
   readonly bad: Series;
   readonly good: Series;

@@ -75,7 +75,7 @@ const isOfPage = (warning: string): boolean => warning.includes('may be missing'
 /** Such warnings, by their places on the page. */
 const placed = signal<ReadonlyMap<Element, readonly string[]>>(new Map());
 
-/** Those of `warnings` that no earlier place shows. A dialog covers the page, so it shows all. */
+/** The `warnings` that no earlier place shows. A dialog covers the page, so it shows all. */
 function useFirstWarnings(place: RefObject<Element | null>, warnings: readonly string[]): readonly string[] {
   const own = warnings.filter(isOfPage);
   useLayoutEffect(() => {

@@ -160,7 +160,7 @@ function useArrangement<Row>(rows: readonly Row[], columns: readonly Column<Row>
     return [...found].sort((a, b) => (order.isDescending ? compare(b, a) : compare(a, b)));
   }, [found, order]);
   const sortBy = (column: number): void => {
-    // Of numbers the largest are wanted first.
+    // In a column of numbers, the largest are wanted first.
     const isFirstDescending = columns[column]?.isNumber ?? false;
     setOrder((before) => ({
       column,

@@ -29,7 +29,7 @@ export interface ForwardState {
   /** The unusual times of pushed samples that may be acknowledged before they are in the queue. */
   readonly expectedTimes?: SampleTimes | undefined;
   readonly memberDebts?: readonly HeardDebt[];
-  /** Of the queue. */
+  /** The end of the queue. */
   readonly end: number;
   /** When the state was saved. Undefined after an orderly stop. */
   readonly runningMs: number | undefined;

@@ -389,7 +389,7 @@ class Check {
       );
   }
 
-  /** It may also be true if they only lie near the range. */
+  /** The result may also be true if they only lie near the range. */
   async mayHaveDerived(origin: ImportOrigin, { startMs, endMs }: SourceRange): Promise<boolean> {
     const area = [...areaOf({ ...origin, isDerived: true }), derivedCopy];
     return !(await areEmptyAreas(this.#terms.node, [area], {

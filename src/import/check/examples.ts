@@ -34,11 +34,11 @@ export interface ExampleSet {
   readonly examples: readonly Example[];
   /** All series `up` beside the examples, as they would be stored. */
   readonly ups: readonly Labels[];
-  /** Of all that the origin has. It may be wider than the samples. */
+  /** The range of all that the origin has. It may be wider than the samples. */
   range(): Promise<SourceRange>;
   /** Ascending. Of downsampled blocks, only the first and the last. */
   timesOf(example: Example): Promise<readonly number[]>;
-  /** Those of these series that it has too, all as queries show them. */
+  /** The given series that the origin has too, all as queries show them. */
   among(shown: readonly Labels[]): Promise<Labels[]>;
 }
 
@@ -241,7 +241,7 @@ export class RequestExamples implements ExampleSet {
   readonly origin: ImportOrigin;
   readonly #byClass = new Map<ExampleClass, Map<string, Example & { timesMs: number[] }>>();
   readonly #ups = new Map<string, Labels>();
-  /** Of the labels that queries show. */
+  /** The hashes of the labels that queries show. */
   readonly #hashes = new Set<number>();
   #range = hullOf([]);
 

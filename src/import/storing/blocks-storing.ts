@@ -134,7 +134,7 @@ export class BlocksStoring {
     for (const [index, span] of spans.entries()) {
       while (results.length < Math.min(spans.length, index + 2 * threadsCount)) {
         const result = storeNext(results.length);
-        // Its error is thrown when its turn has come.
+        // A result's error is thrown when its turn has come.
         result.catch(() => undefined);
         results.push(result);
       }

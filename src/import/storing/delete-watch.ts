@@ -19,7 +19,7 @@ type Request = readonly [body: Uint8Array, version: WriteVersion];
 const lookIntervalMs = 5 * secondMs;
 const keptBytesMax = 128 * mib;
 
-/** Those that are pending, which needs only the role `read`. None if the user may not see them either. */
+/** The deletes that are pending, which needs only the role `read`. None if the user may not see them either. */
 async function deletesOfPage(node: AskedNode): Promise<RememberedDelete[]> {
   type Shown = { readonly selectors: string[]; readonly startMs: number | null; readonly endMs: number | null };
   const page = await askApi<{ deletes: Shown[] }>(node, 'status/storage').catch(fallBackTo({ deletes: [] }));
@@ -32,13 +32,13 @@ async function deletesOfPage(node: AskedNode): Promise<RememberedDelete[]> {
 }
 
 export class DeleteWatch {
-  /** Of the deletes that were made before the import. */
+  /** The ids of the deletes that were made before the import. */
   readonly knownIds: readonly string[];
   readonly #list: () => Promise<readonly RememberedDelete[]>;
   readonly #tenant: string;
   readonly #clock: Clock;
   readonly #later = new Map<string, RememberedDelete>();
-  /** Those that a delete which is not known yet may precede. */
+  /** The requests that a delete which is not known yet may precede. */
   readonly #requests = new Set<Request>();
   readonly #underWay = new Set<Request>();
   #keptBytes = 0;

@@ -24,7 +24,7 @@ export interface ImportTarget {
   readonly node: AskedNode;
   readonly tenant: string;
   readonly clock: Clock;
-  /** Its methods fail unless the user has their roles. */
+  /** The store's methods fail unless the user has their roles. */
   readonly store: RunningStore;
   /** Or why no pieces can be sent. */
   readonly admin: AdminAccess | string;

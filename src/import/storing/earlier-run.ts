@@ -8,7 +8,7 @@ import type { HeldTotals } from './protocol.ts';
 
 /** The digests of what a pass has read for some time, within its area. */
 export class MadeDigests {
-  /** Of the floats that belong into pieces. */
+  /** The digest of the floats that belong into pieces. */
   inPieces = noSamples;
   #floats = noSamples;
   #companions = noSamples;

@@ -286,7 +286,7 @@ export class JobStoring {
 
 interface Passed extends PassOutcome {
   readonly shortfall: ImportShortfall;
-  /** Those of the lost samples that differ from the node. */
+  /** The lost samples that differ from the node. */
   readonly atNode: ImportShortfall['lost'];
   readonly isSurvey: boolean;
 }

@@ -17,7 +17,7 @@ export interface ImportSpan extends HalfOpenRange {
 export interface MachineRoom {
   readonly processorsCount: number;
   readonly memoryBytes: number;
-  /** Of the directory for temporary files. */
+  /** The free space of the directory for temporary files. */
   readonly freeBytes: number;
 }
 
@@ -28,7 +28,7 @@ const partBytes = { min: 16 * mib, max: 512 * mib };
 /** The symbols of a block take about this much for each of its series. */
 const symbolBytesPerSeries = 40;
 
-/** Of the threads, their parts, and the series of all blocks that one of them may read at once. */
+/** Decides the number of the threads, their parts, and the series of all blocks that one of them may read at once. */
 export function planThreads({ processorsCount, memoryBytes, freeBytes }: MachineRoom) {
   const roomBytes = Math.min(freeBytes, memoryBytes) / 2;
   const counts = [processorsCount, memoryBytes / threadBytes, roomBytes / (2 * partBytes.min)];

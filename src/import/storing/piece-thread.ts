@@ -24,7 +24,7 @@ export function servePieceThread({ channel, disk, random, modules }: PieceThread
   const command: RpcPeer<PassNeeds> = new RpcPeer(channel, calls);
 }
 
-/** It runs one pass at a time. */
+/** A runner runs one pass at a time. */
 export interface PassRunner {
   /** Has the parts that the pass writes. */
   readonly disk: Disk | undefined;

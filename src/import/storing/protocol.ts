@@ -55,7 +55,7 @@ export interface PassOrder {
   readonly terms: PieceTerms;
   /** All are raw, or all are downsampled. */
   readonly blocks: readonly JobBlock[];
-  /** Those of the blocks, by path. */
+  /** The files of the blocks, by path. */
   readonly files: ReadonlyMap<string, RelayedFile>;
   /** The oldest first. If one is a survey, nothing is stored at all. */
   readonly stretches: readonly Stretch[];

@@ -36,7 +36,7 @@ export function relayedFiles({ files, blocks }: PassOrder, read: PassNeeds['read
   };
 }
 
-/** Those of one block. A file that has vanished has no bytes, so the pass finds the block damaged. */
+/** The files of one block. A file that has vanished has no bytes, so the pass finds the block damaged. */
 export function filesOf(tree: SourceTree, directory: string): [path: string, file: RelayedFile][] {
   const chunks = join(directory, 'chunks');
   const tombstones = join(directory, 'tombstones');

@@ -87,7 +87,7 @@ export class ImportShortfall {
   }
 }
 
-/** Its methods throw IMPORT_REFUSED. */
+/** The sender's methods throw IMPORT_REFUSED. */
 export function senderTo(target: ImportTarget, shortfall: ImportShortfall, holdsWholeHours = false): CheckedSender {
   const { node, clock, deletes } = target;
   const calls: ConstructorParameters<typeof CheckedSender>[0] = {

@@ -30,7 +30,7 @@ import { type AdminAccess, horizonOf, type ImportTarget, openTarget } from './de
 import { sendingWithin, sendStream } from './shortfall.ts';
 
 export interface ImportOrder extends Omit<ImportChoices, 'replicaLabels'> {
-  /** Of the source, for messages. */
+  /** The path of the source, for messages. */
   readonly path: string;
   readonly httpAddress: string;
   readonly tenant?: string | undefined;
@@ -108,7 +108,7 @@ class SourceImport {
   #workCount = 0;
   #finishedCount = 0;
   #soFar = { readCount: 0, samplesCount: 0 };
-  /** Of the samples that the node should have in the end. */
+  /** The oldest time of the samples that the node should have in the end. */
   #oldestMs = Infinity;
   #hasSurveyed = false;
   #savedMs = -Infinity;

@@ -97,7 +97,7 @@ export class GrpcServer {
   readonly #log: Log;
   /** The one whose last call is the oldest is first. */
   readonly #sessions = new Set<ServerHttp2Session>();
-  /** Those whose handlers are running, the oldest first, with the monotonic time at which each began. */
+  /** The calls whose handlers are running, the oldest first, with the monotonic time at which each began. */
   readonly #calls = new Map<ServerHttp2Stream, number>();
   #isClosing = false;
 

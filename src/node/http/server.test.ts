@@ -164,7 +164,7 @@ test('a stream is read only as fast as the client receives it, and ended when th
   });
   const { socket } = await open('GET / HTTP/1.1\r\nhost: x\r\n\r\n');
   socket.pause();
-  // It pulls until the buffers are full, and then no more.
+  // The server pulls until the buffers are full, and then no more.
   for (let isFull = false; !isFull;) {
     const pulledBefore = pulledCount;
     await sleep(100);

@@ -73,7 +73,7 @@ export function secureServer(tls: HttpTls): SecureServer {
     attach(attached) {
       server = attached as OpenServer;
       applyClientRules();
-      // It must come before the listener that hands the socket to a protocol.
+      // This listener must come before the listener that hands the socket to a protocol.
       server.prependListener('secureConnection', (socket) => {
         if (!isLetIn(socket, current)) socket.destroy();
       });

@@ -7,7 +7,7 @@ import type { QueryStats } from '../result.ts';
 import { LoadedSeries } from './loaded-series.ts';
 import type { RowKernel } from './row-kernel.ts';
 
-/** They make some functions faster, with the same results. */
+/** Kernels make some functions faster, with the same results. */
 export interface EngineKernels {
   readonly growth: GrowthKernel;
   readonly rows: RowKernel;

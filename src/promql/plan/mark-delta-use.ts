@@ -3,7 +3,7 @@
 import { counterFunctions } from '../functions/index.ts';
 import { type DeltaUse, mapChildren, type PlanNode } from './plan-node.ts';
 
-/** Their results depend on which series have a value, and not on the values. */
+/** The results of these operations depend on which series have a value, and not on the values. */
 const ofPresence: ReadonlySet<string> = new Set([
   'absent',
   'absent_over_time',

@@ -28,7 +28,7 @@ export interface BackfillTask extends GroupedRule {
 const byTime = (samples: readonly RuleSample[]): Map<number, RuleSample[]> =>
   Map.groupBy(samples, ({ timeMs }) => timeMs);
 
-/** Its methods throw RULE_FAILED, READ_INCOMPLETE, and the errors of the storage. */
+/** A part's methods throw RULE_FAILED, READ_INCOMPLETE, and the errors of the storage. */
 export class EvaluatedPart {
   readonly task: BackfillTask;
   readonly #firstMs: number;

@@ -64,7 +64,7 @@ export class ClientProblems {
     else this.#refusedBackups.note(`${clientText(request, user)} (${causeOf(reason)})`, clientAddress);
   }
 
-  /** They name addresses and users, so they are for operators. `olderTokens`: the names of those that are older than the key. */
+  /** These problems name addresses and users, so they are for operators. `olderTokens`: the names of those that are older than the key. */
   problems(olderTokens: () => readonly string[], bypassesTokens: boolean): Problem[] {
     const problems: Problem[] = [];
     const warn = (listed: string, what: string, remedy: string): void => {

@@ -111,7 +111,7 @@ export class WebAccess {
     };
   }
 
-  /** They name users and tokens, so they are for operators. */
+  /** These problems name users and tokens, so they are for operators. */
   blankSecretProblems(): Problem[] {
     const ofFile = blankEntriesOf(this.#config, this.#hashes, (hash) => this.gate.users.isOfEmptyPassword(hash));
     const stored = blankTokensIn(this.#storedTokens.accepted, this.#hashes).map(

@@ -47,7 +47,7 @@ export class BackupService implements NodeFeature<BackupSettings | undefined> {
     }
   }
 
-  /** That of the cluster, or of a single node. Throws STATE_CORRUPT, and the errors of the disk. */
+  /** The id of the cluster, or of a single node. Throws STATE_CORRUPT, and the errors of the disk. */
   siteId(): string {
     return this.#options.member?.().id ?? this.#identity.current().id;
   }

@@ -51,7 +51,7 @@ export interface NodeConfig {
   readonly httpAdvertise: HostPort;
   /** URL of the proxy through which browsers reach this node. */
   readonly externalUrl: URL | undefined;
-  /** Of --key-file, under either name. */
+  /** The path of --key-file, under either name. */
   readonly keyFile: string | undefined;
   /** The roles of --allow-anonymous. Empty for `none`, and undefined if it has neither. */
   readonly anonymousRoles: readonly Role[] | undefined;
@@ -84,7 +84,7 @@ export interface NodeConfig {
   readonly cluster: ClusterConfig | undefined;
   /** The options that were set, with their original texts, for /api/v1/status/flags. */
   readonly given: Readonly<Partial<Record<OptionName, string>>>;
-  /** Those of them that came from the environment. */
+  /** The given options that came from the environment. */
   readonly variableOptions: readonly OptionName[];
 }
 

@@ -189,7 +189,7 @@ const queryWorkerBytesMin = 96 * mib;
 
 /** The rest of the memory for queries is for the caches and the sums of their workers. */
 const budgetFractionOfQueries = 0.7;
-/** Of that rest. */
+/** The fraction of that rest. */
 const sumsFraction = 0.1;
 /** Enough for a thousand groups at a thousand steps. */
 const sumsBytesMax = 17 * mib;

@@ -21,7 +21,7 @@ export interface RouteDetails {
   readonly tenancy?: RouteTenancy;
   /** True if the handler keeps to `request.permitted`. Other routes are refused to restricted users, unless their tenancy is `none`. */
   readonly servesRestricted?: boolean;
-  /** Their names, separated by spaces. A test calls every route, and fails if it reads others. */
+  /** The parameters' names, separated by spaces. A test calls every route, and fails if it reads others. */
   readonly parameters?: string;
   /** Media type of the request body, if it is not a form. Parameters are then in the query string, and no log has the body. */
   readonly bodyType?: string;

@@ -199,7 +199,7 @@ export class NodeConfiguration<Settings extends KnownSettings = KnownSettings> {
     await followLimits();
   }
 
-  /** Of the file that is in force. */
+  /** The lines of the file that is in force. */
   get lines(): CheckedFile['lines'] {
     return this.#inForce?.lines;
   }

@@ -12,7 +12,7 @@ export class ExpectedTimes {
   times: SampleTimes | undefined;
   readonly #clock: Clock;
   readonly #save: (isWider: boolean) => void;
-  /** Of the requests since the timer was set. */
+  /** The times of the requests since the timer was set. */
   #recent: SampleTimes | undefined;
   #timer: Timer | undefined;
 

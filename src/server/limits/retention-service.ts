@@ -113,7 +113,7 @@ export class RetentionService {
     return voidEntryRefusal(read(text), this.#timeMs, [read(earlierText), ...(current ? [current] : [])]);
   }
 
-  /** They name selectors, so they are only of these tenants. */
+  /** These problems name selectors, so they are only of these tenants. */
   async voidEntryProblems(tenants: Tenants): Promise<Problem[]> {
     const { current } = this.#options.limits;
     if (!current || this.#entries.length === 0) return [];
@@ -138,7 +138,7 @@ export class RetentionService {
     return shorter.map((entry) => ({ ...shownKeep(entry), hiddenBeforeMs: hiddenBeforeMsOf(entry, presentMs) }));
   }
 
-  /** Of stored samples that a shortened retention hides. */
+  /** The ranges of stored samples that a shortened retention hides. */
   hidings(storage: StorageStatusPage, headMinMs: number | undefined): Problem[] {
     const { member, sources, limits } = this.#options;
     return hidingProblems({
@@ -150,7 +150,7 @@ export class RetentionService {
     });
   }
 
-  /** They name no selector and no tenant, so anybody may see them. The arguments are undefined if storage does not respond. */
+  /** These problems name no selector and no tenant, so anybody may see them. The arguments are undefined if storage does not respond. */
   problems(storage: StorageStatusPage | undefined, headMinMs: number | undefined): Problem[] {
     const { member, sources, limits, timeMs, isTimeGiven } = this.#options;
     const problems = storage ? this.hidings(storage, headMinMs) : [];

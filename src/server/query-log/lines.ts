@@ -16,7 +16,7 @@ import type { TypedQuery } from '../query/typed-query.ts';
 import type { WaitingLine } from './line-file.ts';
 
 const headerLengthMax = 200;
-/** Of a line without its parameters and its error. */
+/** The length of a line without its parameters and its error. */
 const usualLength = 1000;
 /** The line of a larger form is made at once. It may be far shorter than the form, or several times longer. */
 const estimatedLengthMax = 64 * kib;

@@ -49,7 +49,7 @@ const callBytes = 2 * mib;
 /** After this time, other work of the thread runs between two queries. */
 const sliceMs = 20;
 const apartMs = 10 * minuteMs;
-/** Of the texts that are remembered: enough for a few thousand rules. */
+/** The size of the texts that are remembered: enough for a few thousand rules. */
 const charactersMax = 256 * kib;
 
 const byText = { maxSize: charactersMax, sizeCalculation: (_: unknown, text: string) => text.length + 16 };
@@ -66,7 +66,7 @@ interface Batch {
   close(): void;
 }
 
-/** Those warnings of a session that tell of samples which are known to be missing. A single node has no others. */
+/** The warnings of a session that tell of samples which are known to be missing. A single node has no others. */
 export const lacksOf = (session: Session): readonly string[] =>
   session instanceof ClusterSession ? session.lacks() : session.warnings();
 
@@ -103,7 +103,7 @@ export class TypedCalls {
       if (isRestUnited && !batch?.omitsLarge) this.#keepApart(call);
       return results;
     } catch (error) {
-      // It may have lacked the memory that the batch holds.
+      // The query may have lacked the memory that the batch holds.
       if (batch && hasCode(error, 'MEMORY_REFUSED')) this.#keepApart(call);
       throw error;
     } finally {

@@ -18,7 +18,7 @@ export type RulesStart = Pick<StorageStart, 'logLevel' | 'replicaLabels'> &
 export interface RulesState {
   /** All that are not removed. */
   readonly documents: readonly DocumentText[];
-  /** Of those that the node has just got. A worker that starts can't tell them from the others. */
+  /** The names of the documents that the node has just got. A worker that starts can't tell them from the others. */
   readonly addedNames: readonly string[];
   readonly alerting: AlertingSettings;
   readonly externalUrl: string;

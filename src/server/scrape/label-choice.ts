@@ -12,7 +12,7 @@ export interface LabelChoiceOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly documents: DocumentSet;
-  /** Those that scraped series would get. */
+  /** The labels that scraped series would get. */
   storableLabels(omitsReplicaLabels?: boolean): Promise<Labels>;
   /** Whether any tenant has a series with all these labels, at any time. */
   hasSeries(labels: Labels): Promise<boolean>;

@@ -50,7 +50,7 @@ export interface NodeCondition {
 
 export interface ReporterSources {
   /** Undefined without a web configuration file. */
-  /** They name addresses and users, so they are for operators. */
+  /** These problems name addresses and users, so they are for operators. */
   readonly clientProblems: () => readonly Problem[];
   readonly accessHealth: () => Promise<AccessHealth | undefined>;
   readonly certificates: () => CertificateSources;
@@ -74,7 +74,7 @@ export interface ReporterSources {
   condition(): NodeCondition;
   /** What features add to the page Storage. */
   forStorage(compactor: CompactorReport): Pick<StorageSources, 'backups' | 'bucket'>;
-  /** They are counted for the whole cluster. */
+  /** These problems are counted for the whole cluster. */
   seriesProblems(reader: ProblemReader): Promise<Problem[]>;
 }
 
@@ -172,7 +172,7 @@ export class NodeReporter {
     };
   }
 
-  /** It lists only the deletes and the entries of retention of these tenants. */
+  /** The status lists only the deletes and the entries of retention of these tenants. */
   async storageStatus(tenants: Tenants = 'all'): Promise<StorageStatusPage> {
     const [compactor, ingester] = await Promise.all([this.#sources.compactorReports.latest(), this.#ingesterStatus()]);
     return this.#storagePage(compactor, ingester, tenants);

@@ -11,7 +11,7 @@ export interface PresenceOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly instance: string;
-  /** That of the cluster, or of the single node's data directory. */
+  /** The id of the cluster, or of the single node's data directory. */
   siteId(): string;
   work(): Promise<readonly SiteWork[]>;
   /** How far this node's clock is ahead of the one by which it scrapes. */

@@ -21,7 +21,7 @@ export const newOtlpKernel = (module: WebAssembly.Module, key: Uint8Array, bytes
 export const wholeMetric: MetricTurn = { takenCount: 0, leftCount: Infinity, watchedIndex: -1, endsMetric: true };
 
 export class KnownPoints {
-  /** Of the metric at which the last turn has stopped. */
+  /** The outcome of the metric at which the last turn has stopped. */
   turn = wholeMetric;
   readonly #kernel: OtlpKernel;
   readonly #series: SeriesWriter;

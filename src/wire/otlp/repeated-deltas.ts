@@ -18,7 +18,7 @@ interface Held {
 
 /** A delta, with what the translation knows about it. */
 export interface Delta<Point extends ObservedPoint> {
-  /** Its name and the type of its points. */
+  /** The metric's name and the type of its points. */
   readonly metric: string;
   readonly labels: PointLabels;
   readonly point: Point;

@@ -20,7 +20,7 @@ export interface Target {
   readonly isDerived: boolean;
   /** Names and values of additional labels, for series without a label of the same name. */
   readonly promoted: readonly (readonly [name: string, value: string])[];
-  /** Those of the scope, which replace labels of the same name. */
+  /** The labels of the scope, which replace labels of the same name. */
   readonly ofScope: Target['promoted'];
 }
 

@@ -46,7 +46,7 @@ export interface SendingOptions {
   readonly replacesLabels?: boolean;
   /** Changes the labels of a series last. */
   readonly relabel?: ((labels: Labels) => Labels) | undefined;
-  /** Of one request, if fewer than usual. */
+  /** The samples of one request, if fewer than usual. */
   readonly samplesMax?: number;
   /** Takes the body of a request. Resolves when another one may be sent. */
   readonly send: (body: Uint8Array<ArrayBuffer>) => Promise<void>;

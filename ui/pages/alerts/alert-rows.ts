@@ -11,7 +11,7 @@ export type AlertState = (typeof alertStates)[number];
 export interface AlertRow {
   readonly key: string;
   readonly group: ListedGroup;
-  /** It has only the alerts that match. */
+  /** The rule has only the alerts that match. */
   readonly rule: ShownAlertingRule;
 }
 

@@ -42,7 +42,7 @@ export const allTimeS = 100 * 365 * 86_400;
 export const withinText = (rangeS: number): string =>
   rangeS >= allTimeS ? 'at any time' : `in the last ${formatDuration(rangeS)}`;
 
-/** Of each list. The page asks for one more, which tells it that a list goes on. */
+/** The rows of each list. The page asks for one more, which tells it that a list goes on. */
 export const rowsMax = 50;
 
 /** Each label once, of the first `count` in both lists. */

@@ -26,7 +26,7 @@ interface DeletePreview {
 
 interface DeleteDialogProps {
   readonly selector: string;
-  /** Of the page. */
+  /** The range of the page. */
   readonly rangeS: number;
   readonly onDeleted: () => void;
   readonly onClose: () => void;

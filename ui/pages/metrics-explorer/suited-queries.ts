@@ -29,7 +29,7 @@ export interface MetricFacts {
   readonly filters: Labels;
   /** One line for each value of this label; '' for none. */
   readonly splitBy: string;
-  /** Of the graph. */
+  /** The step of the graph. */
   readonly stepS: number;
   /** Between the samples of its sparsest series, if the usual range has no room for two. */
   readonly intervalS?: number | undefined;

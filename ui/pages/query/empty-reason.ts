@@ -12,7 +12,7 @@ const valuesMax = 10_000;
 export interface Misspelling {
   readonly kind: 'metric' | 'label' | 'value';
   readonly written: Written;
-  /** Those that exist, and are spelt much like it. */
+  /** The names that exist, and are spelt much like it. */
   readonly meant: readonly string[];
 }
 

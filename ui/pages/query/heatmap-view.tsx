@@ -16,7 +16,7 @@ import { PanelChange, type ViewProps } from './view-props.ts';
 
 const seriesMax = 10_000;
 
-/** Of what an expression is about: `rate(request_duration_seconds_bucket[5m])` counts seconds. */
+/** The unit of what an expression is about: `rate(request_duration_seconds_bucket[5m])` counts seconds. */
 const unitWithin = (expression: string) => unitOf(metricsOf(expression)[0] ?? '');
 
 export default function HeatmapView({ state, runsCount, refreshMs, onZoom }: ViewProps) {

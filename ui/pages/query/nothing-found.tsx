@@ -11,7 +11,7 @@ import type { QueryState } from './address.ts';
 import { type EmptyReason, emptyReason, type Misspelling } from './empty-reason.ts';
 import { PanelChange } from './view-props.ts';
 
-/** Of one expression. Each costs a few requests. */
+/** The limit for one expression. Each costs a few requests. */
 const selectorsMax = 8;
 
 const advice = {

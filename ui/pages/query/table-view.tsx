@@ -21,7 +21,7 @@ import { NothingFound } from './nothing-found.tsx';
 import { useShownRows } from './shown-rows.ts';
 import type { ViewProps } from './view-props.ts';
 
-/** Of one expression. */
+/** The limit for one expression. */
 const rowsMax = 10_000;
 
 interface Row {

@@ -26,9 +26,9 @@ export interface Selection {
   readonly metric: Written | undefined;
   /** The labels that its series must have, with the value if the matcher has exactly one. */
   readonly needed: readonly { readonly label: Written; readonly value: Written | undefined }[];
-  /** Its own offset, and those of the subqueries around it. */
+  /** The selector's own offset, and those of the subqueries around it. */
   readonly offsetS: number;
-  /** Of an `@` with a number. */
+  /** The time of an `@` with a number. */
   readonly atS: number | undefined;
 }
 
@@ -49,7 +49,7 @@ function unquoted(text: string): string {
   return text.slice(1, -1).replace(/\\(u[\da-f]{4}|.)/gi, unescaped);
 }
 
-/** These apply to the selector or the subquery that they follow. */
+/** These modifiers apply to the selector or the subquery that they follow. */
 export const modifiers = /^(?:OffsetExpr|StepInvariantExpr|MatrixSelector|AnchoredExpr|SmoothedExpr)$/;
 
 /** The grammar reads `a - b offset 1h` as an offset of the difference, but it belongs to `b`. */

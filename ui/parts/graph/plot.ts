@@ -19,7 +19,7 @@ export interface PlotOptions {
   readonly isDark: boolean;
   readonly zone: TimeZone;
   readonly unit: Unit;
-  /** Of the current data; undefined unless the graph is stacked. */
+  /** The layers of the current data; undefined unless the graph is stacked. */
   layers(): readonly Layer[] | undefined;
   bands(): DrawnBands;
   readonly drawBands: BandPainter;
@@ -30,7 +30,7 @@ export interface PlotOptions {
 
 /** What is under the pointer, or under the cursor that keys move. */
 export interface Pointed {
-  /** Of the time. */
+  /** The index of the time. */
   readonly index: number;
   /** The line next to it; undefined where there is none at that time. */
   readonly line: number | undefined;

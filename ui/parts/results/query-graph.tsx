@@ -16,7 +16,7 @@ import { lookBackS } from './plain-selector.ts';
 import { type RangeAsked, type RangeFrame, useRangeRun } from './range-run.ts';
 import { type Outcome, type Run, samplesOf, seriesCount } from './runs.ts';
 
-/** Of one expression: beyond, lines can't be told apart, and drawing takes seconds. */
+/** The limit for one expression: beyond, lines can't be told apart, and drawing takes seconds. */
 export const linesMax = 500;
 
 export interface ExemplarsProps {
@@ -30,7 +30,7 @@ export interface ExemplarsProps {
 /** What has become known of the lines after they were drawn, by their keys. */
 export interface LineDetails {
   readonly bands: ReadonlyMap<string, Band>;
-  /** Of the series that have no later sample. */
+  /** The keys of the series that have no later sample. */
   readonly endedKeys: ReadonlySet<string>;
   readonly drawBands: BandPainter;
 }

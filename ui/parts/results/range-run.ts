@@ -30,7 +30,7 @@ export interface RangeFrame extends TimeWindow, Pick<RangeAsked, 'rangeS' | 'ten
   readonly isLive: boolean;
 }
 
-/** These would mean something else in a query of its own for the tail. */
+/** These functions would mean something else in a query of its own for the tail. */
 const readsBounds = /\b(?:start|end|range)\s*\(/i;
 
 export function windowFor({ expressions, rangeS, endMs, stepS }: RangeAsked): TimeWindow {

@@ -13,7 +13,7 @@ import { type Outcome, type Run, seriesCount } from './runs.ts';
 
 interface ResultProps<Frame> {
   readonly loaded: Loaded<Run<Frame>>;
-  /** Its size, in a few words. Screen readers say it when it changes. */
+  /** The result's size, in a few words. Screen readers say it when it changes. */
   summary(run: Run<Frame>): string;
   /** What else to say of it; may change with each answer. */
   detail?(run: Run<Frame>): string;

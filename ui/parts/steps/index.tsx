@@ -17,7 +17,7 @@ import { bandsMax, drawBands } from './band-drawing.ts';
 import { askExtremes, bandOf, type Extremes, namelessKey, selectionOfMetric } from './band-run.ts';
 import { askEnded } from './ended.ts';
 
-/** Of one expression. Each costs seven requests. */
+/** The limit for one expression. Each costs seven requests. */
 const metricsMax = 10;
 /** A live graph with such steps is refreshed every few seconds, and has all samples of the usual scrape intervals. */
 const liveStepWithoutBandMaxS = 15;
@@ -117,7 +117,7 @@ interface DrawingState {
   readonly frame: RangeFrame;
   readonly isLoaded: boolean;
   readonly hasFailed: boolean;
-  /** Of bands. */
+  /** The number of bands. */
   readonly drawnCount: number;
 }
 

@@ -8,9 +8,9 @@ import type { RangeFrame } from '../results/range-run.ts';
 import { type Reading, readingsOf, withRanges } from './readings.ts';
 import { askSparseIntervalS, askValues, type ProbedRange, rangeForInterval } from './sample-interval.ts';
 
-/** Of one expression. Each costs about as much as the graph does. */
+/** The limit for one expression. Each costs about as much as the graph does. */
 const probesMax = 8;
-/** These sum up their range, so what lies between two ranges is lost. */
+/** These functions sum up their range, so what lies between two ranges is lost. */
 const sumsUp = /^(?:rate|increase|delta|deriv|changes|resets|\w+_over_time)$/;
 const needsTwoSamples = /^(?:i?rate|increase|i?delta|deriv|predict_linear)$/;
 const growsWithRange = /^(?:increase|delta|changes|resets|(?:sum|count)_over_time)$/;

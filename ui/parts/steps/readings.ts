@@ -34,7 +34,7 @@ function functionOf(node: SyntaxNode, expression: string): string {
   return name ? expression.slice(name.from, name.to) : '';
 }
 
-/** Their result would be that of another argument. */
+/** The result of these functions would be that of another argument. */
 const needsSelector = /^(?:timestamp|start_timestamp|info)$/;
 
 function instantReadings(expression: string): Reading[] {
