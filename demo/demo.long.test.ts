@@ -1,18 +1,15 @@
-// The demo itself, shortened: real processes, one of them killed and brought back.
+// The README's demo, shortened: real processes, one of them killed and brought back.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { secondMs } from '../src/base/index.ts';
-import { removeDirectory, temporaryDirectory } from '../test/support/processes.ts';
-import { runDemo } from './demo.ts';
+import { command, Shell } from '../test/support/documented-commands.ts';
+import { repositoryRoot } from '../test/support/servers.ts';
 
 test('the demo loses nothing, answers rightly throughout, and mends', async (t) => {
-  const directory = temporaryDirectory('demo');
-  t.after(() => removeDirectory(directory));
-  const times = { wholeMs: 2 * secondMs, deadMs: 3 * secondMs, backMs: secondMs, mendTimeoutMs: 60 * secondMs };
-  const lines: string[] = [];
-  const outcome = await runDemo(times, directory, (line) => lines.push(line));
-  assert.deepEqual(outcome.problems, [], lines.join('\n'));
-  assert.equal(outcome.lostCount, 0);
-  assert(outcome.acknowledgedCount > 0);
-  assert(outcome.queriesRight > 10);
+  const shell = new Shell();
+  t.after(() => shell.close());
+  const printed = await shell.run(`cd '${repositoryRoot}' && ${command('npm run demo')} -- --short`);
+  assert.match(printed, /[1-9][\d,]* samples acknowledged, 0 lost/);
+  assert.match(printed, /mended by itself/);
+  const [, rightCount = ''] = /([\d,]+) queries right, 0 wrong/.exec(printed) ?? [];
+  assert.ok(Number(rightCount.replaceAll(',', '')) > 10, printed);
 });

@@ -15,14 +15,6 @@ export interface DemoTimes {
   readonly mendTimeoutMs: number;
 }
 
-export interface DemoOutcome {
-  readonly acknowledgedCount: number;
-  readonly lostCount: number;
-  readonly queriesRight: number;
-  /** Empty where every promise held. */
-  readonly problems: readonly string[];
-}
-
 const dueCount = (status: ClusterStatus | undefined): number | undefined => status?.marks.dueCount;
 
 class Demo {
@@ -54,7 +46,7 @@ class Demo {
     return victim;
   }
 
-  async run(): Promise<DemoOutcome> {
+  async run(): Promise<readonly string[]> {
     const { wholeMs, deadMs, backMs } = this.#times;
     const screen = this.#screen;
     screen.event(
@@ -123,7 +115,7 @@ class Demo {
     return undefined;
   }
 
-  async #verify(mendedAfterMs: number | undefined): Promise<DemoOutcome> {
+  async #verify(mendedAfterMs: number | undefined): Promise<readonly string[]> {
     this.#screen.event('every acknowledged sample is looked for, at every node');
     let lostCount = 0;
     for (const node of this.#cluster.nodes) lostCount += (await this.#checks.everything(node)).lostCount;
@@ -147,7 +139,7 @@ class Demo {
     this.#screen.text(
       problems.length === 0 ? '  OK: a node died and came back; no sample is lost, and no query was wrong' : '  FAILED',
     );
-    return { acknowledgedCount, lostCount, queriesRight: rightCount, problems };
+    return problems;
   }
 }
 
@@ -156,7 +148,7 @@ export async function runDemo(
   times: DemoTimes,
   directory: string,
   print: (line: string) => void,
-): Promise<DemoOutcome> {
+): Promise<readonly string[]> {
   const screen = new Screen(print);
   screen.event(`three nodes start, with their data in ${directory}`);
   const cluster = await LocalCluster.start({ directory, nodesCount: 3 });

@@ -14,5 +14,5 @@ const directory = temporaryDirectory('demo');
 process.on('exit', () => removeDirectory(directory));
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(130));
 
-const { problems } = await runDemo(times, directory, (line) => console.log(line));
+const problems = await runDemo(times, directory, (line) => console.log(line));
 process.exitCode = problems.length === 0 ? 0 : 1;

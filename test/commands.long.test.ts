@@ -30,6 +30,7 @@ const elsewhere: Readonly<Record<string, readonly string[]>> = {
     'timbala token create north ',
     'timbala token create all-sites ',
   ],
+  'demo/demo.long.test.ts': ['npm run demo'],
   'test/bucket/cluster.ts': ['timbala bucket list', 'timbala bucket remove'],
   'test/bucket/emptied.long.test.ts': [
     'timbala lost list',
@@ -145,7 +146,6 @@ const here = {
   query: command("curl 'http://localhost:9080/api/v1/query?query=backup_seconds'"),
   writeJob: command('cat > prometheus.yml'),
   scrape: command('npm start -- --scrape=on'),
-  demo: command('npm run demo'),
   nameProgram: command('alias timbala='),
   writePackedText: command('curl --data-binary @page.prom.gz'),
   writeText: command(`curl -d 'backup_seconds`),
@@ -261,10 +261,6 @@ test('the cluster of README.md forms, outlasts one node, and stops', { skip: wit
   );
   await terminal.paste(stopOthers);
   for (const address of [first, second]) await untilStopped(address);
-});
-
-test('the demo runs, and ends with success', async () => {
-  await shell.run(`cd '${repositoryRoot}' && ${here.demo} -- --short`);
 });
 
 test('a checkout gets the command timbala, in any folder', async (t) => {

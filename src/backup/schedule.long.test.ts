@@ -190,8 +190,8 @@ test('a backup from the future is never the last success, also when its time has
 test('after a restart, the unfinished list of an interrupted run delays nothing', async () => {
   const members = new Members();
   const interrupted = new SimObjectStore({ nowMs: () => members.origin.time }, members.objects.objects);
-  interrupted.onOperation = ({ kind, key }) => assert.ok(kind !== 'put' || !key.startsWith('pieces/'));
-  await assert.rejects(members.origin.backUp(interrupted));
+  interrupted.onOperation = ({ kind, key }) => assert.ok(kind !== 'put' || !key.startsWith('pieces/'), 'cut off');
+  await assert.rejects(members.origin.backUp(interrupted), /cut off/);
   members.origin.time -= 1000;
   members.restart(0);
   assert.deepEqual(await members.pass(2 * hourMs), ['0 0 backup-done']);

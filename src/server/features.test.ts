@@ -87,7 +87,7 @@ test('runtimeinfo tells of the last reload, and of a retention for all series', 
   const node = await start(t, '{}', { retention: '5y,100GB' });
   const atStart = await node.get('status/runtimeinfo');
   await node.reload('timbala: {limits: {retention: [{keep: 1y}, {keep: 30d, match: up}]}}');
-  await assert.rejects(node.reload('global: {evaluation_interval: soon}'));
+  await assert.rejects(node.reload('global: {evaluation_interval: soon}'), /evaluation_interval/);
   const keptMs = async () => (await node.get<StorageStatusPage>('status/storage')).retention.keptMs;
   await until(async () => (await keptMs()) === yearMs, 'the entry is in force');
   const later = await node.get('status/runtimeinfo');
@@ -148,7 +148,10 @@ test('a file whose bucket cannot be opened changes nothing else', async (t) => {
     async () => Boolean((await node.get<StorageStatusPage>('status/storage')).bucket?.place),
     'the bucket is in use',
   );
-  await assert.rejects(node.reload(withBucket({ url: 's3://metrics', endpoint: 'http://127.0.0.1:1' }, 'second')));
+  await assert.rejects(
+    node.reload(withBucket({ url: 's3://metrics', endpoint: 'http://127.0.0.1:1' }, 'second')),
+    /credentials/,
+  );
   await until(async () => (await node.get<unknown[]>('series?match[]=up')).length > 0, 'it has its own metrics');
   assert.match(await (await fetch(`${node.url}/federate?match[]=up`)).text(), /label="first"/);
 });

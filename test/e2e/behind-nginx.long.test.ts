@@ -105,7 +105,7 @@ describe('behind nginx', { skip: withoutNginx }, () => {
       ] as const) {
         assert.ok((await read(hosts)) > sizeBytes);
         cutAfterBytes = sizeBytes / 2;
-        await assert.rejects(read(hosts));
+        await assert.rejects(read(hosts), /terminated|fetch failed/);
       }
 
       cutAfterBytes = 2 * mib;

@@ -178,7 +178,7 @@ test('in a cluster, a damaged part makes the directory a new store without it, a
     world.storage.compactor.attach({ reach: () => undefined, mayAbandon: () => true });
     const before = disk.operationsCount;
     if (atOperation > 0) disk.fault = { atOperation: before + atOperation, kind: 'crash' };
-    await assert.rejects(read(world, startMs - 91 * dayMs, startMs - 89 * dayMs));
+    await assert.rejects(read(world, startMs - 91 * dayMs, startMs - 89 * dayMs), { code: 'PART_CORRUPT' });
     await clock.advance(1000);
     if (atOperation === 0) {
       operations = disk.operationsCount - before;

@@ -92,7 +92,7 @@ suite('a snapshot', () => {
     for (const kind of ['io', 'full'] as const) {
       for (let i = 1; i < count - 1; i++) {
         world.disk.fault = { atOperation: world.disk.operationsCount + i, kind };
-        await assert.rejects(run(world, world.storage.compactor.snapshot()), `${kind} at ${i}`);
+        await assert.rejects(run(world, world.storage.compactor.snapshot()), /DISK_(?:IO|FULL)/, `${kind} at ${i}`);
         assert.deepEqual(names(world.disk), kept);
       }
     }

@@ -383,7 +383,10 @@ suite('real nodes', { skip: withoutHelm || withoutNamespaces, concurrency: true 
       'client_auth_type: RequireAndVerifyClientCert, client_ca_file: ca.crt',
     );
     const [pod = assert.fail()] = await pods.apply(manifestsOf(render({ ...certified, replicas: 1 })), secrets);
-    await assert.rejects(pod.probe({ httpGet: { path: '/-/ready', scheme: 'HTTPS' } }));
+    await assert.rejects(
+      pod.probe({ httpGet: { path: '/-/ready', scheme: 'HTTPS' } }),
+      /certificate required|ECONNRESET|socket hang up/,
+    );
     await hook(pod);
     await pod.exec(...(/`(node \/etc\/timbala\/ask.mjs .*?)`/.exec(chartPage)?.[1]?.split(' ') ?? assert.fail()));
   });

@@ -75,7 +75,7 @@ test('Activity has the queries of all members, cancels any of them, and names a 
   // Nobody cancels this one, and a reader can't.
   const reader = await open('unbound');
   const leaving = new AbortController();
-  const left = assert.rejects(run('unbound', leaving.signal));
+  const left = assert.rejects(run('unbound', leaving.signal), { name: 'AbortError' });
   await rowOf(site).getByRole('button', { name: 'Cancel' }).focus();
   await rowOf(reader).getByRole('link').focus();
   assert.equal(await rowOf(reader).getByRole('button').count(), 0);

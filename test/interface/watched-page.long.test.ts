@@ -26,7 +26,10 @@ test('a broken connection fails a test, unless the test expects an outage of tha
     for (const path of ['/reset', '/empty', '/cut']) {
       await Promise.all([
         site.page.waitForEvent('console'),
-        assert.rejects(site.page.evaluate(async (asked) => (await fetch(asked)).text(), path)),
+        assert.rejects(
+          site.page.evaluate(async (asked) => (await fetch(asked)).text(), path),
+          /TypeError/,
+        ),
       ]);
     }
     await site.close();

@@ -152,7 +152,7 @@ test('one profile runs at a time, and ends when its client leaves or the node st
   const leaving = new AbortController();
   const left = await begin(leaving.signal);
   leaving.abort();
-  await assert.rejects(left.running);
+  await assert.rejects(left.running, { name: 'AbortError' });
   const leftMs = performance.now();
   while ((await ask('/debug/pprof/heap?seconds=1')).status === 409) assert.ok(performance.now() - leftMs < 60_000);
   const { running } = await begin(null);

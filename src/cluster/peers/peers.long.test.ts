@@ -422,7 +422,7 @@ suite('failures', () => {
     const dials = async (durationMs: number): Promise<number> => {
       const { connectionsFailed } = a.peers.counters.control;
       for (let passed = 0; passed < durationMs; passed += 20) {
-        await assert.rejects(settled(world, a.peers.request('b', hello(), 10)));
+        await assert.rejects(settled(world, a.peers.request('b', hello(), 10)), /PEER_(?:UNREACHABLE|TIMEOUT)/);
         await pass(world, 10);
       }
       return a.peers.counters.control.connectionsFailed - connectionsFailed;
@@ -448,10 +448,10 @@ suite('failures', () => {
     const { world, network, a, b } = await pair();
     b.peers.close();
     for (let i = 0; i < 8; i++) {
-      await assert.rejects(settled(world, a.peers.request('b', hello(), secondMs)));
+      await assert.rejects(settled(world, a.peers.request('b', hello(), secondMs)), { code: 'PEER_UNREACHABLE' });
       await pass(world, 20 * secondMs);
     }
-    await assert.rejects(settled(world, a.peers.request('b', hello(), secondMs)));
+    await assert.rejects(settled(world, a.peers.request('b', hello(), secondMs)), { code: 'PEER_UNREACHABLE' });
     const again = await simulatedNode(world, network.at('b'), 'b');
     again.peers.setAddresses(new Map([['a', 'a:9095']]));
     await assert.rejects(a.peers.request('b', hello(), secondMs), /tried again/);

@@ -295,7 +295,7 @@ test('closing finishes active requests, then cuts those that take too long', asy
   const idleMs = startIdleMs();
   const closing = server.close(300);
   assert.equal(await (await slow).text(), 'done');
-  await assert.rejects(fetch(`${url}/slow`));
+  await assert.rejects(fetch(`${url}/slow`), /fetch failed/);
   await closing;
   assert.equal(await never.closed, '');
   assert.ok(idleMs() < 2000);
@@ -340,8 +340,8 @@ test(
     const { server } = await serve({ '/': ({ clientAddress }) => ok(clientAddress) }, 'localhost');
     const ask = async (host: string): Promise<string> => (await fetch(`http://${host}:${server.address.port}/`)).text();
     assert.deepEqual([await ask('127.0.0.1'), await ask('[::1]')], ['127.0.0.1', '::1']);
-    await assert.rejects(ask('127.0.0.2'));
+    await assert.rejects(ask('127.0.0.2'), /fetch failed/);
     await server.close(1000);
-    await assert.rejects(ask('[::1]'));
+    await assert.rejects(ask('[::1]'), /fetch failed/);
   },
 );
