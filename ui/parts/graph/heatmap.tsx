@@ -139,7 +139,7 @@ function useDragged(cells: RefObject<HTMLElement | null>, onDrop: (span: DragSpa
 /** Equal steps of colour, each with the value of a cell that has it. */
 function Scale({ largest }: { readonly largest: number }) {
   if (largest === 0) return <p class="heatmap-scale">All buckets are empty.</p>;
-  const values = scaleFractions.map((share) => share ** 2 * largest);
+  const values = scaleFractions.map((fraction) => fraction ** 2 * largest);
   return (
     <ol class="heatmap-scale" aria-label="Scale: the value of a cell by its colour">
       {values.map((value) => (
