@@ -39,7 +39,7 @@ export const unknownToken =
 export const tokensNotCurrent = (): ApiError =>
   new ApiError(
     'unavailable',
-    'CLUSTER_NOT_JOINED: this member has not yet asked the others which tokens are valid; try again, or use another member',
+    'CLUSTER_NOT_JOINED: this member has not yet heard from the others which tokens are valid; try again, or use another member or the key',
   );
 
 export const keyNeededForTokens = (command: string): ApiError =>

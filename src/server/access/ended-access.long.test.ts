@@ -82,6 +82,29 @@ test('a revocation ends the deletes and writes that are still arriving, and a re
   );
 });
 
+test('a member that starts while no other responds admits no stored token, until one does', async (t) => {
+  const cluster = new TestCluster(await freePorts(3), [], { 'key-file': key });
+  await cluster.start();
+  t.after(() => cluster.close());
+  await cluster.ready();
+  const tokenOf = async (name: string) => bearer(await newToken(cluster.at(0).url, key, name, '--role=admin'));
+  const tokens = [await tokenOf('revoked'), await tokenOf('kept')];
+  await cluster.at(2).node.close();
+  await tokenCommand(cluster.at(0).url, key, 'revoke', 'revoked');
+  for (const index of [0, 1]) await cluster.at(index).node.close();
+  const statuses = () =>
+    Promise.all(
+      tokens.map(async (headers) => (await fetch(`${cluster.at(2).url}/api/v1/admin/tokens`, { headers })).status),
+    );
+
+  await cluster.startAgain(2);
+  await until(() => isReady(cluster.at(2)), 'the member is ready');
+  assert.deepEqual(await statuses(), [503, 503]);
+  await cluster.startAgain(0);
+  await until(async () => (await statuses())[1] === 200, 'it has heard the other member');
+  assert.deepEqual(await statuses(), [401, 200]);
+});
+
 test('a member that returns asks the others before a stored token counts, but shows its state while it cannot', async (t) => {
   const cluster = new TestCluster(await freePorts(3), [], { 'key-file': key });
   await cluster.start();

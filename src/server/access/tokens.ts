@@ -46,8 +46,8 @@ export interface TokenServiceOptions {
   readonly members: Members;
   /** Undefined on a single node. Throws CLUSTER_NOT_JOINED. */
   readonly others: (() => TokenSpread) | undefined;
-  /** Whether the start of the node has asked the other members for their documents. */
-  isInformed(): boolean;
+  /** Whether the start of the node has got the documents of other members. */
+  hasHeardOthers(): boolean;
   setting(): TokenSetting;
 }
 
@@ -84,16 +84,19 @@ export class TokenService implements StoredTokens {
   }
 
   get areCurrent(): boolean {
-    return !this.#options.others || this.#hasCaughtUp || this.#options.isInformed();
+    return !this.#options.others || this.#hasCaughtUp || this.#options.hasHeardOthers();
   }
 
-  /** It does not rely on the start of the node, which never asks if the member is leaving. */
+  /** It does not rely on the start of the node, which may have reached nobody, and never asks if the member is leaving. */
   async catchUp(): Promise<boolean> {
     const { clock, others } = this.#options;
     if (!others || this.areCurrent) return true;
     this.#asking ??= Promise.try(() => others().levelAll())
       .catch(fallBackTo(false))
-      .then((isHeard) => ([this.#hasCaughtUp, this.#asking] = [isHeard, undefined]));
+      .then((isHeard) => {
+        this.#hasCaughtUp = isHeard;
+        this.#asking = undefined;
+      });
     await waitAtMost(clock, catchUpMsMax, this.#asking);
     return this.areCurrent;
   }
