@@ -1,5 +1,5 @@
-// What operators are told must be written down: every metric has a place in docs/operating/metrics.md or the list that it links to, and
-// every warning and error of the log in docs/operating/log.md.
+// What operators are told must be written down: every metric has a place in docs/operating/metrics.md, and every warning and error of the
+// log in docs/operating/log.md.
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
@@ -8,7 +8,7 @@ import { clusterFamilies } from '../src/server/metrics/cluster-metrics.ts';
 import { repositoryRoot } from './support/servers.ts';
 
 const page = (file: string): string => readFileSync(join(repositoryRoot, 'docs', 'operating', file), 'utf8');
-const metricsPage = page('metrics.md') + page('../architecture.md').split('\n## Metrics\n')[1];
+const metricsPage = page('metrics.md');
 const logPage = page('log.md');
 
 /** Any of the parameter's shape: only names of families are of interest, which do not depend on values. */
