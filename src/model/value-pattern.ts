@@ -102,7 +102,7 @@ function longListOf(pattern: string): LongList | undefined {
   const isSeparate =
     after.length <= longPatternLength && !/^[*+?{]|\\[AbBQ]|(?<!\[)\^|\\\[\^|\(\?/.test(after.replaceAll('(?:', '('));
   if (list === undefined || !isSeparate) return undefined;
-  const [before] = ([] = finiteAlternatives(start));
+  const [before] = finiteAlternatives(start) ?? [];
   const values = finiteAlternatives(list);
   return before === undefined || !values ? undefined : { before, values, after };
 }

@@ -1,8 +1,8 @@
 // How long work shows how far it has come.
 
 export interface ProgressState {
-  /** The finished share, from 0 to 1. Undefined if it is unknown. */
-  readonly share: number | undefined;
+  /** The finished fraction, from 0 to 1. Undefined if it is unknown. */
+  readonly fraction: number | undefined;
   readonly samplesCount?: number;
   /** Description of the finished part, such as "2 of 9 blocks". */
   readonly what?: string;

@@ -93,10 +93,8 @@ export class TokenService implements StoredTokens {
     if (!others || this.areCurrent) return true;
     this.#asking ??= Promise.try(() => others().levelAll())
       .catch(fallBackTo(false))
-      .then((isHeard) => {
-        this.#hasCaughtUp = isHeard;
-        this.#asking = undefined;
-      });
+      .then((isHeard) => (this.#hasCaughtUp = isHeard))
+      .finally(() => (this.#asking = undefined));
     await waitAtMost(clock, catchUpMsMax, this.#asking);
     return this.areCurrent;
   }
