@@ -49,6 +49,13 @@ export function readField(at: usize, end: usize): usize {
     fieldContent = at + headBytes;
     return at < end && <usize>bytesCount <= end - at ? at + bytesCount : 0;
   }
+  // The others are mostly times and values, of eight bytes.
+  if ((head & 0x87) == wireFixed64 && (head & 0x78) != 0) {
+    fieldNumber = (head & 0x78) >> 3;
+    fieldWireType = wireFixed64;
+    fieldContent = at + 1;
+    return at < end && end - at > 8 ? at + 9 : 0;
+  }
   return readAnyField(at, end);
 }
 
