@@ -112,7 +112,7 @@ export async function verify({ place, name, readsAll }: Action<'verify'>, ports:
     objects,
     chosen,
     readsAll ? await ports.openScratch() : undefined,
-    (state) => progress.show({ ...state, what: state.span }),
+    (state) => progress.show({ ...state, fraction: state.share, what: state.span }),
   ).finally(() => progress.end());
   if (faults.length > 0) throw failed(faults, `backup ${chosen.name} is damaged or incomplete`);
   const checked = readsAll

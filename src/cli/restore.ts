@@ -47,7 +47,7 @@ export async function transfer(command: TransferAction, ports: BackupPorts): Pro
   }
   const progress = new Progress(ports);
   const { daysCount, samplesCount, warnings, unreadable } = await prepared
-    .run((state) => progress.show({ ...state, what: state.span }))
+    .run((state) => progress.show({ ...state, fraction: state.share, what: state.span }))
     .finally(() => progress.end());
   // A comparison needs all samples of both ends.
   const isComparable = command.action === 'sync' && warnings.length + unreadable.length === 0;
