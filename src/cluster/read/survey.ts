@@ -5,6 +5,9 @@
 // While nothing changes, a read *recalls* the marks instead of asking first. Such a survey is only an assumption, until each member
 // has confirmed that its marks have been the same ever since it told them. They were then so when the read began, before any data
 // was read.
+//
+// At most one store may be left out, because an acknowledged sample may be on only two. docs/cluster.md has the proof under "Why a read
+// finds every acknowledged sample".
 import { errorMessage, present, reportIfBug, type Span } from '../../base/index.ts';
 import type { Fallback } from '../../model/index.ts';
 import type { NodeName, StoreId } from '../contracts.ts';

@@ -1,6 +1,9 @@
 // The loop that removes data: partitions that this node does not own and has no marks for, and windows past retention. It also
 // forgets deletes when all that they hide is gone, and writes the effect of a limit in bytes into the cluster state. When a
 // leaving node has no samples left, it becomes `left`.
+//
+// A mark is the only sign that an owner may lack samples. So a node that dropped a marked partition could remove the second copy of an
+// acknowledged hint. docs/cluster.md has the other rules under "Repair" and "Deletes and retention".
 import type { DropReach, PastRetention } from '../../model/index.ts';
 import { dayMs, errorMessage, isInterruption, reportIfBug, windowMs } from '../../base/index.ts';
 import { onNextTick, type Timer } from '../../ports/index.ts';

@@ -1,5 +1,8 @@
 // The owner's side of repair: compares its digests with those of the asking node, and accepts the samples that it sends. All
 // answers are based on synced and merged samples. Windows that this node has removed by age are not compared.
+//
+// An answer lets the asking node clear its mark and drop its copy. If it counted samples that are not synced yet, a power failure here
+// would then take a copy that the cluster counts on.
 import type { Digest, WindowDigest } from '../../model/index.ts';
 import { TimbalaError } from '../../base/index.ts';
 import { allFingerprints, digestsMax, type NodeName, cellPartition, type Scope, type StoreId } from '../contracts.ts';

@@ -3,6 +3,8 @@
 // An object is needed while a part in this directory or in one of its snapshots names it or a takeover claims it, for a rest after that,
 // and while another store's registration names it. The bucket is listed only after a start and after such a change: an idle store just
 // reads its registration.
+//
+// Without the rest, a directory that was copied just before a merge would find its objects gone before it could register its need.
 import { reportIfBug, TimbalaError } from '../../base/index.ts';
 import { type Disk, randomHex } from '../../ports/index.ts';
 import type { BucketSettings } from '../contracts.ts';

@@ -12,6 +12,10 @@
 // The writer regularly stores in the segment's header how far its frames are durable. This shows later if the file was cut.
 //
 // Buffers: `append` copies payloads; the buffer of a group belongs to the disk from the write to the end of the sync.
+//
+// These rules tell a torn tail from damage. If a later group could be written before an earlier one is durable, a power failure could leave
+// a hole before valid frames, which a replay would have to report as lost samples. A failed sync is not repeated, because Linux may have
+// dropped the pages and would then report success.
 import { assert, discard, errorMessage, hasCode, reportIfBug, secondMs, TimbalaError } from '../../base/index.ts';
 import type { Clock, Disk, DiskFile, Random } from '../../ports/index.ts';
 import {

@@ -1,5 +1,8 @@
 // Small durable files: the cluster state, marks, the horizon of retention (docs/formats/state.md). Each is replaced as a whole: written
 // under a temporary name, synced, renamed, and the directory synced. The owner of a file defines its contents.
+//
+// Without the first sync, a power failure could leave the new name with no contents. Without the second, it could bring back the old file
+// after its owner has told other nodes of the new one.
 import { crc32 } from 'node:zlib';
 import { hasCode, TimbalaError } from '../../base/index.ts';
 import type { Disk, DiskFile } from '../../ports/index.ts';
