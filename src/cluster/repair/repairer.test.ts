@@ -351,6 +351,18 @@ test('hints of an open window are not sent over and over while more of them come
   d.repairer.stop();
 });
 
+test('owners that were too slow for a write read nothing to get its hints', async () => {
+  const owners = await TestOwners.start(['a', 'b', 'c', 'd'], timing);
+  const d = owners.get('d');
+  const hint = { series: 0, timestampMs: windowStartOf(owners.world.clock.nowMs()), value: 1 };
+  d.write([hint]);
+  d.repairer.start();
+  assert.ok(await owners.world.runSettledUntil(() => d.state.marks.count === 0, secondMs));
+  assert.deepEqual(new Set(d.asked), new Set(['copy a', 'copy b', 'copy c']));
+  for (const name of ['a', 'b', 'c']) assert.equal(owners.get(name).holds(0), d.holds(0));
+  d.repairer.stop();
+});
+
 test('a hint that could not be sent is tried again as soon as it can be', async () => {
   const owners = await TestOwners.start(['a', 'b', 'c', 'd'], timing);
   const d = owners.get('d');
@@ -359,7 +371,8 @@ test('a hint that could not be sent is tried again as soon as it can be', async 
   // Another node fills the partition, and goes on for a while.
   leases.grant(0, 'a', state.topology.hash);
   for (let sent = 1; sent <= 4; sent++) owners.world.schedule(sent * 2 * secondMs, () => leases.heard('a'));
-  d.write([{ series: 0, timestampMs: openMs, value: 1 }]);
+  const length = d.context.timing.slicedSamplesMin;
+  d.write(Array.from({ length }, (_, value) => ({ series: 0, timestampMs: openMs + value, value })));
   d.repairer.start();
   await owners.world.runSettledUntil(() => false, 10 * secondMs);
   assert.equal(d.state.marks.count, 1);
