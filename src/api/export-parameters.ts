@@ -57,13 +57,19 @@ export function exportOrderOf({ parse, numbers }: QueryContext, { parameters, no
     const timeMs = text === '' ? fallbackMs : parsed(name, () => exportTimeMs(text, nowMs, numbers));
     return Math.floor(Math.max(allTimes.startMs, Math.min(allTimes.endMs, timeMs)));
   };
+  const rangeOf = (): ExportCursor => {
+    const range = { startMs: timeOf('start', -Infinity), endMs: timeOf('end', nowMs) };
+    if (parameters.get('end') !== '' && range.endMs < range.startMs)
+      throw invalidParameter('end', 'end timestamp must not be before start time');
+    return range;
+  };
   const budget = new SelectorBudget('query');
   const anyServer = new Matcher(ofEachServer.name, ofEachServer.operator, ofEachServer.value);
   const cursor = parameters.get('cursor');
   const rowsPerLine = parameters.integer('max_rows_per_line', 0, 'max_rows_per_line must be an integer');
   return {
     selectors: texts.map((text) => [...parsed('match[]', () => parse.parseSelector(text, budget)), anyServer]),
-    cursor: cursor ? parseCursor(cursor) : { startMs: timeOf('start', -Infinity), endMs: timeOf('end', nowMs) },
+    cursor: cursor ? parseCursor(cursor) : rangeOf(),
     rowsPerLine: rowsPerLine > 0 ? Math.min(rowsPerLine, rowsPerLineMax) : rowsPerLineMax,
     skipsHistograms: parameters.boolean('skip_histograms', false, (text) =>
       invalidParameter('skip_histograms', badGoBoolean(text)),

@@ -136,7 +136,7 @@ test('the range ends now unless it is given, and includes both its ends', async 
   const stored = new CostlyQueryable();
   stored.add({ __name__: 'm' }, nowMs - 2 * hourMs, 5, hourMs);
   const counts = [];
-  for (const range of ['', 'start=-1h', 'start=-2h&end=-1h', 'end=2027', 'start=-1h&end=-2h'])
+  for (const range of ['', 'start=-1h', 'start=-2h&end=-1h', 'end=2027', 'start=2099'])
     counts.push((await exported(stored, `${all}&${range}`)).samplesCount);
   assert.deepEqual(counts, [3, 2, 2, 5, 0]);
 });
@@ -177,6 +177,7 @@ test('a parameter that is not understood is refused', async () => {
   const forms = [
     'start=soon',
     'end=2025-13',
+    'start=1h&end=2h',
     'format=promapi',
     'match[]=rate(m[5m])',
     'max_rows_per_line=x',

@@ -225,6 +225,22 @@ test('an export has selectors, and the name of its file may select the format', 
   assert.ok(help.kind === 'help' && /--start=TIME/.test(help.text));
 });
 
+test('each command with a time range refuses one that ends before it starts', () => {
+  const commands = [
+    'export --format=jsonl',
+    'import blocks',
+    'delete up',
+    'forward central up --config-file=prometheus.yml',
+    'rules backfill rules.yml',
+    'restore --from=backups',
+    'compare --prometheus=localhost:9090 localhost:9080',
+  ];
+  for (const command of commands) {
+    const words = [...command.split(' '), '--start=2024-02-01', '--end=2024-01-01'];
+    assert.throws(() => parseArguments(words, {}), /--end is before --start/, command);
+  }
+});
+
 test('the former name of the key stops the start, so that no cluster runs without its key', () => {
   for (const words of [['--gossip-key-file=k'], ['-gossip-key-file', 'k'], ['--key-file=k', '--gossip-key-file=k']])
     assert.throws(

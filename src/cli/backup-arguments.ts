@@ -18,7 +18,7 @@ import {
 } from './command-options.ts';
 import { objectOptions, objectPlace } from './object-options.ts';
 import { tenantOf } from './tenant-option.ts';
-import { rangeOptions as times, timeOption } from './time-option.ts';
+import { chosenRange, rangeOptions as times } from './time-option.ts';
 
 /** A backup in a place. Without a name: the newest complete one. */
 export interface NamedBackup {
@@ -251,7 +251,7 @@ const syntaxes: Readonly<Record<string, Syntax>> = {
       return {
         action: 'compare',
         ends: endsOf(options, environment),
-        ...timeOf(options),
+        ...chosenRange(options),
         namesAll: options.has('series'),
       };
     },
@@ -293,13 +293,6 @@ const backupOf = (options: CommandOptions): NamedBackup => ({
   name: options.one('backup'),
 });
 
-function timeOf(options: CommandOptions): ChosenTime {
-  const startMs = timeOption(options, 'start') ?? -Infinity;
-  const endMs = timeOption(options, 'end') ?? Infinity;
-  if (endMs < startMs) throw options.refuse('--end is before --start');
-  return { startMs, endMs };
-}
-
 function transferOf(
   options: CommandOptions,
   selectors: readonly string[],
@@ -307,7 +300,7 @@ function transferOf(
   return {
     selectors,
     tenant: tenantOf(options),
-    ...timeOf(options),
+    ...chosenRange(options),
     deleted: options.choice('deleted', ['skip', 'restore']),
     isMirror: options.has('mirror'),
   };
@@ -357,7 +350,7 @@ function prometheusComparisonOf(options: CommandOptions, environment: Environmen
   const foreignAddress = valueOf(options.one('prometheus') ?? '', options, environment);
   if (typeof httpAddress !== 'string' || !/^https?:\/\/|^[^/]+:\d+(?:[/?]|$)/i.test(foreignAddress))
     throw options.refuse('with --prometheus, both sides must be HOST:PORT or the URL of a running server');
-  const chosen = { tenant: tenantOf(options), ...timeOf(options), namesAll: options.has('series') };
+  const chosen = { tenant: tenantOf(options), ...chosenRange(options), namesAll: options.has('series') };
   const isLive = options.has('live');
   if (isLive && (options.has('start') || options.has('end'))) throw options.refuse('--live takes no --start or --end');
   return { action: 'compare-prometheus', foreignAddress, httpAddress, isLive, ...chosen, ...matchOf(options) };

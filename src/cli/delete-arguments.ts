@@ -1,7 +1,7 @@
 // The arguments and the help of `timbala delete`.
 import { type CommandOptions, httpAddressOption, parserOf } from './command-options.ts';
 import { tenantOf, tenantOption } from './tenant-option.ts';
-import { rangeOptions, timeOption } from './time-option.ts';
+import { givenRange, rangeOptions } from './time-option.ts';
 
 export interface DeleteCommand {
   readonly kind: 'delete';
@@ -30,9 +30,7 @@ export const parseDeleteCommand = parserOf<DeleteCommand>({
   hasHelpWord: true,
   parse(given) {
     if (given.words.length === 0) throw given.refuse('no selector is named');
-    const startMs = timeOption(given, 'start');
-    const endMs = timeOption(given, 'end');
-    if ((startMs ?? -Infinity) > (endMs ?? Infinity)) throw given.refuse('--end is before --start');
+    const { startMs, endMs } = givenRange(given);
     return {
       kind: 'delete',
       selectors: given.words,

@@ -7,7 +7,7 @@ import {
 } from '../export/index.ts';
 import { httpAddressOption, parserOf } from './command-options.ts';
 import { tenantOf, tenantOption } from './tenant-option.ts';
-import { rangeOptions, timeOption } from './time-option.ts';
+import { givenRange, rangeOptions } from './time-option.ts';
 
 /** Writes samples of a running node to a file. */
 export interface ExportCommand {
@@ -42,8 +42,6 @@ export const parseExportCommand = parserOf<ExportCommand>({
     partial: ['', 'exports the rest if nodes are down, data is damaged, or the format cannot hold histograms'],
   },
   parse(options) {
-    const startMs = timeOption(options, 'start');
-    const endMs = timeOption(options, 'end');
     const output = options.one('output');
     const format = options.choice('format', formatNames) ?? formatOf(output);
     if (!format) throw options.refuse(`the format is missing: --format=${formatNames.join('|')}`);
@@ -52,7 +50,7 @@ export const parseExportCommand = parserOf<ExportCommand>({
       selectors: options.words.length > 0 ? options.words : ['{__name__!=""}'],
       format,
       output,
-      range: { ...(startMs !== undefined && { startMs }), ...(endMs !== undefined && { endMs }) },
+      range: givenRange(options),
       isPartial: options.has('partial'),
       httpAddress: options.httpAddress,
       tenant: tenantOf(options),

@@ -1,7 +1,7 @@
 // Options of `timbala forward`.
 import type { ExportRange } from '../export/index.ts';
 import { httpAddressOption, parserOf } from './command-options.ts';
-import { rangeOptions, timeOption } from './time-option.ts';
+import { givenRange, rangeOptions } from './time-option.ts';
 
 /** Sends stored samples of a running node to the receiver of an entry of `remote_write`. */
 export interface ForwardCommand {
@@ -30,8 +30,6 @@ export const parseForwardCommand = parserOf<ForwardCommand>({
   parse(options) {
     const [name, ...selectors] = options.words;
     const configFile = options.one('config-file');
-    const startMs = timeOption(options, 'start');
-    const endMs = timeOption(options, 'end');
     if (!name) throw options.refuse('NAME is missing');
     const isDismissal = options.has('dismiss');
     if (selectors.length === 0 && !isDismissal)
@@ -39,8 +37,7 @@ export const parseForwardCommand = parserOf<ForwardCommand>({
         `a selector such as '{job="node"}' is required, because storage may have samples that the entry does not forward`,
       );
     if (!configFile) throw options.refuse('--config-file is missing');
-    if ((endMs ?? Infinity) < (startMs ?? -Infinity)) throw options.refuse('--end is before --start');
-    const range = { ...(startMs !== undefined && { startMs }), ...(endMs !== undefined && { endMs }) };
+    const range = givenRange(options);
     return { kind: 'forward', name, selectors, range, isDismissal, configFile, httpAddress: options.httpAddress };
   },
 });

@@ -7,7 +7,7 @@ import type { ObjectPlace } from '../ports/index.ts';
 import { type CommandOptions, httpAddressOption, parserOf } from './command-options.ts';
 import { tenantOf, tenantOption } from './tenant-option.ts';
 import { objectOptions, objectPlace } from './object-options.ts';
-import { timeOption } from './time-option.ts';
+import { chosenRange, timeOption } from './time-option.ts';
 
 /** Brings samples into a running node. */
 export interface ImportCommand extends ImportOrder {
@@ -82,8 +82,7 @@ export const parseImportCommand = parserOf<ImportCommand>({
     'column-label': ['LABEL', 'CSV with a column for each series: the label that gets the column names as values'],
   },
   parse(options) {
-    const range = { startMs: timeOption(options, 'start') ?? -Infinity, endMs: timeOption(options, 'end') ?? Infinity };
-    if (range.startMs > range.endMs) throw options.refuse('--start lies after --end');
+    const range = chosenRange(options);
     const [path, ...more] = options.words;
     if (path === undefined || more.length > 0)
       throw options.refuse(`${options.words.length} directories or files are named`);

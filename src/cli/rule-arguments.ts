@@ -11,7 +11,7 @@ import {
   parserOf,
 } from './command-options.ts';
 import { tenantOf, tenantOption } from './tenant-option.ts';
-import { timeOption } from './time-option.ts';
+import { givenRange } from './time-option.ts';
 
 interface ActionSyntax {
   /** What follows the action's name. With dots at its end, the last one may be repeated. */
@@ -144,12 +144,10 @@ function commandOf(action: RuleAction, options: CommandOptions): RuleCommand {
   if (givenCount < wantedCount) throw options.refuse(`${words} is missing`);
   if (givenCount > wantedCount && !words.endsWith('…'))
     throw options.refuse(`${options.words[wantedCount]} is one argument too many`);
-  const startMs = timeOption(options, 'start');
-  const endMs = timeOption(options, 'end');
+  const { startMs, endMs } = givenRange(options);
   const refusal = featuresRefusal(options.all('enable-feature').join());
   if (refusal !== undefined) throw options.refuse(`--enable-feature: ${refusal}`);
   if (action === 'rules backfill' && startMs === undefined) throw options.refuse('--start is missing');
-  if ((endMs ?? Infinity) < (startMs ?? -Infinity)) throw options.refuse('--end is before --start');
   return {
     kind: 'rules',
     action,

@@ -23,6 +23,21 @@ export function timeOption(options: CommandOptions, name: string): number | unde
   }
 }
 
+/** Returns those of `--start` and `--end` that are given. Throws COMMAND_INVALID. */
+export function givenRange(options: CommandOptions): { readonly startMs?: number; readonly endMs?: number } {
+  const startMs = timeOption(options, 'start');
+  const endMs = timeOption(options, 'end');
+  if ((endMs ?? Infinity) < (startMs ?? -Infinity)) throw options.refuse('--end is before --start');
+  return { ...(startMs !== undefined && { startMs }), ...(endMs !== undefined && { endMs }) };
+}
+
+/** An end that is not given is infinite. Throws COMMAND_INVALID. */
+export const chosenRange = (options: CommandOptions) => ({
+  startMs: -Infinity,
+  endMs: Infinity,
+  ...givenRange(options),
+});
+
 /**
  * For a command that deletes: throws COMMAND_INVALID if an end of its range is in doubt. The unit of a number follows from its size, so
  * a date such as 202401311300 would be read as milliseconds. Such numbers lie before 2001, or many years ahead.
