@@ -23,7 +23,10 @@ const contentTypes = {
   protobuf: 'application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; encoding=delimited',
 };
 
-/** Returns text if the client accepts no supported format. */
+/**
+ * Returns text if the client accepts no supported format. An escaping holds for the later entries too: a scraper asks for UTF-8 names only
+ * with formats that are not offered here. Prometheus 3.17 does not carry it over, which would rename the series of those who federate.
+ */
 export function chooseExposition(accept = ''): ExpositionFormat {
   const accepted = accept
     .split(',')

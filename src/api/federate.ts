@@ -203,7 +203,18 @@ function metricOf(
     if (pairs[i] !== metricNameLabel)
       texts.push(escapedAt(pairs[i] as string, texts.length / 2), pairs[i + 1] as string);
   if (!whole.has('instance')) texts.push('instance', '');
-  return { labels: texts, timeMs, value: typeof value === 'number' ? value : decodeHistogram(value) };
+  return { labels: texts, timeMs, value: typeof value === 'number' ? value : shownHistogram(value) };
+}
+
+/**
+ * The count of a recorded `sum(rate(…))` is rounded apart from its buckets, and can be a little below their sum. As a classic histogram, it
+ * would have a negative bucket of +Inf, and the scraper would refuse it.
+ */
+function shownHistogram(encoded: Uint8Array): FamilyHistogram {
+  const histogram = decodeHistogram(encoded);
+  if (histogram.schema !== customBoundsSchema) return histogram;
+  const bucketsCount = histogram.positive.counts.reduce((sum, count) => sum + count, 0);
+  return bucketsCount > histogram.count ? { ...histogram, count: bucketsCount } : histogram;
 }
 
 function* protobufChunks(families: Iterable<Family>): Generator<Uint8Array<ArrayBuffer>> {

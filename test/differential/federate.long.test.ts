@@ -42,6 +42,8 @@ const classic: NativeHistogram = {
   positive: { indexes: [0, 2, 4], counts: [5, 4, 3] },
   negative: { indexes: [], counts: [] },
 };
+/** The sum of its buckets is 0.30000000000000004. */
+const rounded: NativeHistogram = { ...classic, count: 0.3, positive: { indexes: [0, 2], counts: [0.1, 0.2] } };
 
 const numbers = [0, -0, 1, -1, 0.1, 1e-5, 123_456, 1_234_567, 1e21, Number.NaN, Infinity, -Infinity];
 const data: readonly Series[] = [
@@ -55,6 +57,7 @@ const data: readonly Series[] = [
   [{ __name__: 'latency', instance: 'a' }, [2 * minuteMs, histogram], [minuteMs, { ...histogram, sum: 20 }]],
   [{ __name__: 'queue' }, [minuteMs, { ...histogram, isGauge: true }]],
   [{ __name__: 'sizes', job: 'a' }, [minuteMs, classic]],
+  [{ __name__: 'sizes', job: 'rounded' }, [minuteMs, rounded]],
   [{ __name__: 'changing' }, [2 * minuteMs, 5], [minuteMs, histogram]],
 ];
 const selectors = [
@@ -72,7 +75,7 @@ const accepts = [
   '*/*',
   'text/plain;version=0.0.4;escaping=allow-utf-8',
   'text/plain;escaping=dots;q=0.5',
-  'text/plain;version=1.0.0;escaping=values,*/*;q=0.1',
+  'text/plain;version=1.0.0,text/plain;escaping=values;q=0.2,*/*;q=0.1',
   protobuf,
   `text/plain;q=0.3,${protobuf};escaping=allow-utf-8;q=0.6,application/openmetrics-text;version=1.0.0;q=0.9`,
 ];
