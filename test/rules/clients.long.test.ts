@@ -47,7 +47,7 @@ function grafana(method: string, names: readonly string[], body?: string): Promi
 
 /** Alloy sends the same. mimirtool insists on a tenant, also where there are none. */
 const mimirtool = (method: string, names: readonly string[], body?: string): Promise<Answer> =>
-  send(method, `/prometheus/config/v1/rules${pathOf(names)}`, body, { 'x-scope-orgid': 'anonymous' });
+  send(method, `/prometheus/config/v1/rules${pathOf(names)}`, body, { 'x-scope-orgid': 'default' });
 
 const read = (text: string): Record<string, unknown> => parse(text, { merge: true, maxAliasCount: -1 });
 

@@ -113,7 +113,7 @@ test('a client without tenants may name only default, whether tenants are on or 
   await write(url, 'up', bearer(await newToken(url, key, 'shop', '--role=write', '--tenant=shop')));
   for (const tenant of ['mimir', 'default|shop']) assert.deepEqual(await statusesWith(tenant), [511, 403, 511, 403]);
   const refusal = await textAt(`${url}/api/v1/labels`, { ...unbound, 'x-scope-orgid': 'mimir' });
-  assert.match(refusal, /remove the header X-Scope-OrgID, or use a token from .* --tenant=mimir/);
+  assert.match(refusal, /remove the header X-Scope-OrgID or set it to default, or use a token from .* --tenant=mimir/);
   // Both remedies work.
   for (const tenant of ['', 'default']) assert.deepEqual(await statusesWith(tenant), served);
   const bound = bearer(await newToken(url, key, 'mimir', '--role=write', '--tenant=mimir'));
