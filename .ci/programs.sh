@@ -108,7 +108,7 @@ install_for_full() {
   install_from_pypi moto_server 'moto[server]==5.2.1'
 
   # The comparisons want a Prometheus of today, which the distribution does not have.
-  # The latest is built without most discoveries, whose libraries are many, so the tests of Kubernetes and Consul take the one before.
+  # The latest is built without most discoveries, whose libraries are many, so the tests of those take the one before.
   compile_peer prometheus v0.316.0 github.com/prometheus/prometheus cmd prometheus
   TIMBALA_TEST_DISCOVERING_PROMETHEUS=$(command -v prometheus)
   export TIMBALA_TEST_DISCOVERING_PROMETHEUS

@@ -43,6 +43,8 @@ function randomMetrics(random: SeededRandom, endMs: number, aggregationTemporali
         count: sum(positive) + sum(negative) + zeroCount,
         sum: 3.5,
         zeroCount,
+        // Without a threshold, the two differ on purpose (docs/promql.md).
+        zeroThreshold: pick([1e-128, 1e-120]),
         positive: { offset: random.below(40) - 20, bucketCounts: positive },
         negative: { offset: -2, bucketCounts: negative },
       };

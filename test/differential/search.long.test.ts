@@ -64,16 +64,15 @@ test(
       const body = new URLSearchParams(
         form.some(([name]) => name === 'match[]') ? form : [...form, ['match[]', '{job!="timbala"}']],
       );
-      // Prometheus 3.16 does not count its results.
       const answer = await fetch(`${url}/api/v1/search/${path}`, { method: 'POST', body });
-      return `${answer.status} ${answer.headers.get('content-type')} ${(await answer.text()).replace(/,"returned":\d+/, '')}`;
+      return `${answer.status} ${answer.headers.get('content-type')} ${await answer.text()}`;
     };
     let foundCount = 0;
     for (let i = 0; i < searchesCount; i++) {
       const path = ['metric_names', 'label_names', 'label_values'][random.below(3)] as string;
       const form = randomForm(random);
-      // There is no such option here.
-      const expected = (await ask(peer.url, path, form)).replace(', see --web.search.max-limit', '');
+      // There is no such option or parameter here.
+      const expected = (await ask(peer.url, path, form)).replace(/, see --web.search.max-limit| or search_expr/, '');
       if (expected.includes('"score"')) foundCount++;
       assert.equal(await ask(node.url, path, form), expected, `${path}?${new URLSearchParams(form).toString()}`);
     }

@@ -385,7 +385,7 @@ suite('real nodes', { skip: withoutHelm || withoutNamespaces, concurrency: true 
     const [pod = assert.fail()] = await pods.apply(manifestsOf(render({ ...certified, replicas: 1 })), secrets);
     await assert.rejects(
       pod.probe({ httpGet: { path: '/-/ready', scheme: 'HTTPS' } }),
-      /certificate required|ECONNRESET|socket hang up/,
+      /certificate required|Empty reply from server|Connection reset/,
     );
     await hook(pod);
     await pod.exec(...(/`(node \/etc\/timbala\/ask.mjs .*?)`/.exec(chartPage)?.[1]?.split(' ') ?? assert.fail()));

@@ -65,7 +65,7 @@ export async function startBoth(t: Ending, settings: object, ofNode = {}) {
   const usual = prometheus?.path ?? assert.fail(skipReason);
   const theirs = await startPrometheus({
     directory: join(folder, 'prometheus'),
-    binary: /(?:kubernetes|consul)_sd_configs/.test(config) ? discoveringPrometheus(usual) : usual,
+    binary: /(?:kubernetes|consul|docker|ec2)_sd_configs/.test(config) ? discoveringPrometheus(usual) : usual,
     config,
     extraArguments: ['--enable-feature=exemplar-storage', '--scrape.discovery-reload-interval=500ms'],
   });
