@@ -63,7 +63,7 @@ const settings = [
   '    metrics:',
   '      named: 3',
   '    retention:',
-  `      - {match: '{env="test"}', keep: 35d}`,
+  `      - {match: '{env=~"test|dev"}', keep: 35d}`,
   `      - {match: '{env="test"}', keep: 30d}`,
   '      - {match: old, keep: 20y}',
   '    drop:',

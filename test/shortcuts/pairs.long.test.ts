@@ -45,8 +45,10 @@ async function compare(url: string, releaseUrl: string, startMs: number): Promis
 for (const nodesCount of [1, 5]) {
   test(`seeded pairs give the answers of 0.8.0 on ${nodesCount} nodes, from the head and the disk`, async (t) => {
     const directory = temporaryDirectory('pairs');
+    // That release has no --allow-anonymous, and lets everybody flush.
+    const environment = { TIMBALA_ALLOW_ANONYMOUS: '' };
     const before = await ServerProcess.start(
-      await timbalaLaunch({ directory: join(directory, 'release') }, release('0.8.0')),
+      await timbalaLaunch({ directory: join(directory, 'release'), environment }, release('0.8.0')),
     );
     const started: { kill(): Promise<unknown> }[] = [before];
     t.after(() => Promise.all(started.map((each) => each.kill())).then(() => removeDirectory(directory)));
