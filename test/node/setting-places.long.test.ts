@@ -65,7 +65,7 @@ const settings = [
   '    retention:',
   `      - {match: '{env=~"test|dev"}', keep: 35d}`,
   `      - {match: '{env="test"}', keep: 30d}`,
-  '      - {match: old, keep: 20y}',
+  '      - {match: old, keep: 90d}',
   '    drop:',
   '      - other_debug',
   '      - debug',
@@ -86,7 +86,6 @@ test('settings from a file are changed in the line that has them, also after it 
   has(await answerToNew(node, 'named'), `raise the limit in ${path}, line 7`);
   const remedies = await remediesAt(node);
   for (const line of [5, 7]) has(remedies, `raise the limit in ${path}, line ${line}.`);
-  has(remedies, `remove the entry in ${path}, line 11.`);
   has(await answerToChange(node, 'limits', 'series: 9'), `Change it in ${path}, line 4`);
   has(await answerToChange(node, 'global', 'evaluation_interval: 5s'), `Change it in ${path}, line 1`);
   has(await answerToChange(node, 'rules/default/rules.yml/g', ''), `rule_files names in ${path}, line 2`);
@@ -114,7 +113,8 @@ test('a sample that is past its retention names the entry that applies', async (
 });
 
 test('a member without the file names the member that has it', async (t) => {
-  const path = fileWith(t, settings);
+  // A single node would refuse this entry, which is longer than --retention.
+  const path = fileWith(t, settings.with(10, '      - {match: old, keep: 20y}'));
   const cluster = new TestCluster(await freePorts(3), [], (index) => (index === 0 ? { 'config-file': path } : {}));
   t.after(() => cluster.close());
   await cluster.start();
@@ -125,6 +125,7 @@ test('a member without the file names the member that has it', async (t) => {
   has(await answerToNew(other, 'm'), `raise the limit in ${path}, line 5${there}`);
   await write(other, many('m', 50));
   has(await remediesAt(other), `raise the limit in ${path}, line 5${there}.`);
+  has(await remediesAt(other), `remove the entry in ${path}, line 11${there}.`);
   has(await answerToChange(other, 'limits', 'series: 9'), `Change it in ${path}, line 4${there}`);
   has(await answerToChange(other, 'global', 'evaluation_interval: 5s'), `Change it in ${path}, line 1${there}`);
   assert.doesNotMatch(await answerToNew(cluster.at(0), 'm'), /on the member/);

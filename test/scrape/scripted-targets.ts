@@ -20,7 +20,7 @@ export interface ScriptedAnswer {
 
 /** The series of the target with the index N have the job tN, or a name that begins with tN_. */
 export interface TargetScript {
-  readonly job: object;
+  readonly job: Readonly<Record<string, unknown>> & { readonly metric_relabel_configs?: readonly object[] };
   /** The last one is repeated. */
   readonly answers: readonly ScriptedAnswer[];
 }
@@ -92,9 +92,12 @@ async function compareMetadata(
   // Prometheus also remembers those of earlier answers.
   const byName = new Map(expected.map((each) => [JSON.stringify([each.target, each.metric]), each]));
   for (const each of own) {
-    assert.deepEqual(each, byName.get(JSON.stringify([each.target, each.metric])));
+    const { job, answers } = scripts[Number(each.target.job.slice(1))] ?? assert.fail();
+    const named = byName.get(JSON.stringify([each.target, each.metric]));
+    // Prometheus renames and drops metadata together with its series, and a node does not.
+    if (named || !job.metric_relabel_configs?.length) assert.deepEqual(each, named);
     // A damaged answer may have given another type. Storage then keeps that for two hours, as if two senders disagreed.
-    const mayDiffer = scripts[Number(each.target.job.slice(1))]?.answers.some(({ isDamaged }) => isDamaged);
+    const mayDiffer = answers.some(({ isDamaged }) => isDamaged);
     assert.ok(
       stored[each.metric]?.some(({ type }) => mayDiffer || type === each.type),
       `no metadata of ${each.metric} is stored`,
