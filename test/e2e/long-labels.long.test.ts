@@ -6,9 +6,10 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { mib } from '../../src/base/index.ts';
 import { Scratch } from '../rules/support.ts';
+import { eventually } from '../scrape/support.ts';
 import type { ServerProcess } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
-import { requestsFor, shapes, store } from './long-labels.ts';
+import { requestsFor, type RouteRequest, shapes, store } from './long-labels.ts';
 
 const scratch = new Scratch();
 
@@ -22,14 +23,28 @@ async function startNode(context: TestContext, name: string): Promise<ServerProc
   return node;
 }
 
+/** Returns the error, if there is one. An export that has begun can no longer change its status, so it breaks off and logs the error. */
+async function refusalOf(node: ServerProcess, [path, init]: RouteRequest): Promise<string | undefined> {
+  const response = await fetch(node.url + path, init);
+  const body = await response.arrayBuffer().catch(() => undefined);
+  if (!body) {
+    assert.match(path, /^\/api\/v1\/export/);
+    const logged = /"path":"\/api\/v1\/export.*"error".*/;
+    return eventually(() => logged.exec(readFileSync(node.logFile, 'utf8'))?.[0] ?? assert.fail('no error is logged'));
+  }
+  if (response.ok) return undefined;
+  assert.equal(response.status, 422, path);
+  return String(Buffer.from(body));
+}
+
 /** Returns the paths that were refused. */
 async function askEachRoute(node: ServerProcess): Promise<string[]> {
   const refused: string[] = [];
-  for (const [path, init] of Object.values(requestsFor('kubelet')).flat()) {
-    const response = await fetch(node.url + path, init);
-    const body = Buffer.from(await response.arrayBuffer());
-    if (!response.ok) {
-      assert.match(`${response.status} ${String(body)}`, /^422 .*MiB for intermediate results/, path);
+  for (const request of Object.values(requestsFor('kubelet')).flat()) {
+    const [path] = request;
+    const refusal = await refusalOf(node, request);
+    if (refusal !== undefined) {
+      assert.match(refusal, /MiB for intermediate results/, path);
       refused.push(path);
     }
     assert.doesNotMatch(readFileSync(node.logFile, 'utf8'), /worker-died/, path);
