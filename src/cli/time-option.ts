@@ -32,7 +32,7 @@ export function givenRange(options: CommandOptions): { readonly startMs?: number
 }
 
 /** An end that is not given is infinite. Throws COMMAND_INVALID. */
-export const chosenRange = (options: CommandOptions) => ({
+export const chosenRange = (options: CommandOptions): Required<ReturnType<typeof givenRange>> => ({
   startMs: -Infinity,
   endMs: Infinity,
   ...givenRange(options),

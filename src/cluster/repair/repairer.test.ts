@@ -86,6 +86,31 @@ test("a slow owner's answer counts, even if the next batch has begun", async () 
   a.repairer.stop();
 });
 
+test('while clients wait for a node, it repairs one batch a minute, and the rest when they no longer do', async () => {
+  const { owners, a } = await stage();
+  const { world } = owners;
+  const windowsLeft = (): number => a.state.marks.layers().length;
+  a.isBehindWithWrites = true;
+  await world.runSettledUntil(() => false, 50 * secondMs);
+  assert.deepEqual(a.asked, []);
+  for (const batchesCount of [1, 2]) {
+    await world.runSettledUntil(() => false, minuteMs);
+    assert.equal(windowsLeft(), windowsCount - batchesCount);
+  }
+  a.isBehindWithWrites = false;
+  assert.ok(await world.runSettledUntil(() => windowsLeft() === 0, 5 * secondMs));
+  a.repairer.stop();
+});
+
+test('whole partitions do not wait for clients', async () => {
+  const { owners, a } = await stage();
+  a.isBehindWithWrites = true;
+  await owners.world.runSettledUntil(() => false, 5 * secondMs);
+  for (const partition of allOf(a.state.held).partitions) a.state.marks.markPartition(partition);
+  assert.ok(await owners.world.runSettledUntil(() => a.state.marks.count === 0, 20 * secondMs));
+  a.repairer.stop();
+});
+
 test('an audit without an answer delays no repair', async () => {
   const owners = await TestOwners.start(['a', 'b', 'c'], timing);
   const a = owners.get('a');

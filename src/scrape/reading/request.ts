@@ -153,6 +153,7 @@ function headersOf({ job: { settings } }: ScrapeTarget, timeoutMs: number): Reco
     (name) => protocolTypes[name] + (name.endsWith('1.0.0') ? `;escaping=${settings.metric_name_escaping_scheme}` : ''),
   );
   return {
+    // The weights fall from 0.8, as in Prometheus 3.17.
     accept: [...types, '*/*'].map((type, index) => `${type};q=0.${8 - index}`).join(),
     'accept-encoding': settings.enable_compression ? 'gzip' : 'identity',
     'x-prometheus-scrape-timeout-seconds': String(timeoutMs / secondMs),

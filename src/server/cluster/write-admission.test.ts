@@ -68,6 +68,19 @@ test('under overload the cluster stays busy, no write is late enough for hints, 
   assert.ok(seen.waitMsMax < 2 * secondMs, `a write waited ${seen.waitMsMax} ms`);
 });
 
+test('a node is behind from the first second of an overload until its refusals have ended, and not under a load that it bears', async () => {
+  const node = new Coordinator();
+  await node.bear(capacityPerSecond / 2, 2);
+  assert.equal(node.admission.isBehind, false);
+  await node.bear(3 * capacityPerSecond, 1);
+  assert.equal(node.admission.isBehind, true);
+  await node.bear(3 * capacityPerSecond, 15);
+  await node.clock.advance(4 * secondMs);
+  assert.equal(node.admission.isBehind, true, 'the line is gone, but refused senders come back');
+  await node.clock.advance(2 * secondMs);
+  assert.equal(node.admission.isBehind, false);
+});
+
 test('overload ends by itself, and a burst is then taken whole', async () => {
   const node = await overloaded();
   await node.bear(10, 7);
