@@ -30,6 +30,9 @@ export const slowFiles = [
   'test/life/life.long.test.ts',
   'sim/cluster/cluster.long.test.ts',
   'test/cluster/cluster.long.test.ts',
+  'test/cluster/agreement.long.test.ts',
+  'test/e2e/import-kills.long.test.ts',
+  'test/usage/members.long.test.ts',
 ];
 
 export const slowestFirst = (files) => [
