@@ -68,7 +68,7 @@ test('under overload the cluster stays busy, no write is late enough for hints, 
   assert.ok(seen.waitMsMax < 2 * secondMs, `a write waited ${seen.waitMsMax} ms`);
 });
 
-test('a node is behind from the first second of an overload until its refusals have ended, and not under a load that it bears', async () => {
+test('a node is behind from the first second of an overload until its refusals have ended, and not before', async () => {
   const node = new Coordinator();
   await node.bear(capacityPerSecond / 2, 2);
   assert.equal(node.admission.isBehind, false);
