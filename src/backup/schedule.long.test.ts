@@ -88,6 +88,15 @@ test('only the first member runs, at the multiples of the interval, and prunes; 
   }
 });
 
+test('the next backup is shown at its full hour, even if the clock moves between two readings', async () => {
+  const members = new Members();
+  await members.pass(hourMs);
+  const dueMs = members.origin.time + 5 * hourMs;
+  let offsetMs = 0;
+  Object.defineProperty(members.offsetsMs, 0, { get: () => offsetMs++ });
+  assert.equal(members.schedules[0]?.status().nextMs, dueMs);
+});
+
 test('with a time of day, the first backup begins at once, and later ones at that time', async () => {
   const members = new Members({ everyMs: dayMs, atMs: 3.5 * hourMs });
   assert.equal(members.origin.time % dayMs, 12 * hourMs);

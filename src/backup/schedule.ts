@@ -103,13 +103,13 @@ export class BackupSchedule {
   }
 
   status(): ScheduleStatus {
-    const { clock } = this.#ports;
+    const nowMs = this.#ports.clock.nowMs();
     const last = this.#last;
     return {
       place: this.#objects?.place ?? null,
       everyMs: this.#settings.everyMs,
       last: last ? { name: last.name, beganMs: last.beganMs, sizeBytes: last.savedBytes } : null,
-      nextMs: Math.round(clock.nowMs() + this.#waitMs),
+      nextMs: Math.round(nowMs + this.#waitMsFrom(nowMs)),
       progress: this.#progress ?? null,
       failure: this.#failure?.reason ?? null,
       failuresCount: this.#failuresCount,
@@ -122,10 +122,9 @@ export class BackupSchedule {
   }
 
   /** The time until this node's next attempt, unless another member comes first. */
-  get #waitMs(): number {
-    const { clock } = this.#ports;
-    const nowMs = clock.monotonicMs();
-    const freeMs = this.#freeSinceMs ?? nowMs + Math.max(0, this.#dueMs - clock.nowMs());
+  #waitMsFrom(wallMs: number): number {
+    const nowMs = this.#ports.clock.monotonicMs();
+    const freeMs = this.#freeSinceMs ?? nowMs + Math.max(0, this.#dueMs - wallMs);
     return Math.max(nowMs, freeMs + this.#rank * turnMs, this.#failure?.retryMs ?? -Infinity) - nowMs;
   }
 
@@ -169,7 +168,7 @@ export class BackupSchedule {
       return true;
     }
     this.#freeSinceMs ??= clock.monotonicMs();
-    if (this.#waitMs > 0) return true;
+    if (this.#waitMsFrom(clock.nowMs()) > 0) return true;
     await this.#run(objects, standing.id).finally(() => (this.#progress = this.#advancedMs = undefined));
     return true;
   }

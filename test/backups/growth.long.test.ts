@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { ScheduleStatus } from '../../src/backup/index.ts';
 import { dayMs, minuteMs } from '../../src/base/index.ts';
-import { until } from '../fixtures/server/node.ts';
+import { eventually } from '../scrape/support.ts';
 import { LocalNode, type LocalNodeOptions } from '../support/local-cluster.ts';
 import { freePorts } from '../support/ports.ts';
 import { removeDirectory, ServerProcess, temporaryDirectory } from '../support/processes.ts';
@@ -98,14 +98,16 @@ test("the schedule of a new member counts the node's last backup, and lets a run
   const site = await Site.open(t);
   const file = join(site.root, 'timbala.yml');
   writeFileSync(file, `timbala: {backup: {url: ${site.place}, every: 100y}}`);
-  const { added } = await site.startMembers({ single: {}, added: { extraArguments: [`--config-file=${file}`] } });
-  const schedule = async (): Promise<ScheduleStatus> => {
-    const response = await fetch(`${added.url}/api/v1/status/storage`);
-    return ((await response.json()) as { data: { backups: ScheduleStatus } }).data.backups;
+  const scheduled = { extraArguments: [`--config-file=${file}`] };
+  const members = Object.values(await site.startMembers({ single: scheduled, added: scheduled }));
+  const nextOf = async ({ url }: LocalNode): Promise<number> => {
+    const response = await fetch(`${url}/api/v1/status/storage`);
+    const { failuresCount, nextMs } = ((await response.json()) as { data: { backups: ScheduleStatus } }).data.backups;
+    assert.equal(failuresCount, 0);
+    return (nextMs % dayMs) / minuteMs;
   };
-  await until(async () => Boolean((await schedule()).last ?? (await schedule()).failure), 'the location is read');
-  const { failure, nextMs } = await schedule();
-  assert.deepEqual([failure, nextMs % dayMs], [null, 3 * minuteMs]);
+  // The order of the members follows from their names. One that has looked before the other joined learns its turn a minute later.
+  await eventually(async () => assert.deepEqual(new Set(await Promise.all(members.map(nextOf))), new Set([3, 6])));
 });
 
 test('a cluster is refused if it has grown from a copy, or was opened from the clone of a member', async (t) => {
