@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test, type TestContext } from 'node:test';
 import type { Browser } from 'playwright-core';
-import { oneSample, postWrite, writeBody } from '../fixtures/server/node.ts';
+import { oneSample, postWrite, until, writeBody } from '../fixtures/server/node.ts';
 import { removeDirectory, type ServerProcess, temporaryDirectory } from '../support/processes.ts';
 import { startTimbala } from '../support/servers.ts';
 import { openBrowser, WatchedPage } from './watched-page.ts';
@@ -169,6 +169,15 @@ test('a store that will not last is told of with its date, and what is done mean
   await site.close();
 });
 
+async function statusWithDelete(): Promise<object | undefined> {
+  let status: { data: { deletes: unknown[] } } | undefined;
+  await until(async () => {
+    status = await (await fetch(`${node.url}/api/v1/status/storage`)).json();
+    return Boolean(status?.data.deletes.length);
+  }, 'the node lists the delete');
+  return status;
+}
+
 test('from what costs series to its delete, with a preview', async (t) => {
   const site = await open(t, '/cardinality');
   if (!site) return;
@@ -188,10 +197,9 @@ test('from what costs series to its delete, with a preview', async (t) => {
   const remove = dialog.getByRole('button', { name: 'Delete', exact: true });
   assert.ok(await remove.isDisabled(), 'nobody has said yet that it is not needed');
   await dialog.getByLabel('These samples are not needed any more').check();
-  await remove.click();
+  // The node forgets a delete when its parts are merged, which may be before a slow browser has shown that it is done.
+  const [json] = await Promise.all([statusWithDelete(), remove.click()]);
   await page.getByRole('dialog', { name: 'Deleted' }).waitFor();
-  // The node forgets a delete when its parts are merged, which may be before the page of the storage is opened below.
-  const json = await (await fetch(`${node.url}/api/v1/status/storage`)).json();
   await page.route('**/api/v1/status/storage', (route) => route.fulfill({ json }));
   await page.keyboard.press('Escape');
   await page.getByText('no series in the last 1h').waitFor();
