@@ -100,14 +100,16 @@ test("the schedule of a new member counts the node's last backup, and lets a run
   writeFileSync(file, `timbala: {backup: {url: ${site.place}, every: 100y}}`);
   const scheduled = { extraArguments: [`--config-file=${file}`] };
   const members = Object.values(await site.startMembers({ single: scheduled, added: scheduled }));
-  const nextOf = async ({ url }: LocalNode): Promise<number> => {
+  const nextMinuteOf = async ({ url }: LocalNode): Promise<number> => {
     const response = await fetch(`${url}/api/v1/status/storage`);
     const { failuresCount, nextMs } = ((await response.json()) as { data: { backups: ScheduleStatus } }).data.backups;
     assert.equal(failuresCount, 0);
     return (nextMs % dayMs) / minuteMs;
   };
   // The order of the members follows from their names. One that has looked before the other joined learns its turn a minute later.
-  await eventually(async () => assert.deepEqual(new Set(await Promise.all(members.map(nextOf))), new Set([3, 6])));
+  await eventually(async () =>
+    assert.deepEqual(new Set(await Promise.all(members.map(nextMinuteOf))), new Set([3, 6])),
+  );
 });
 
 test('a cluster is refused if it has grown from a copy, or was opened from the clone of a member', async (t) => {
