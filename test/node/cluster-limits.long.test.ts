@@ -2,10 +2,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TestCluster } from '../fixtures/server/cluster.ts';
-import { isReady, postWrite, until, writeBody } from '../fixtures/server/node.ts';
+import { isReady, postWrite, type TestNode, until, writeBody } from '../fixtures/server/node.ts';
 import type { WriteSeries } from '../../src/wire/index.ts';
 import { freePorts } from '../support/ports.ts';
 import { countOf, dataOf, limitsOf, many, setLimits, write } from './limits-support.ts';
+
+/**
+ * A member that waits two seconds in vain for the others accepts the series, because it must always ingest. Five nodes in one thread of
+ * a busy machine can be that slow, so this member waits ten times as long.
+ */
+async function writePatiently(member: TestNode, series: readonly WriteSeries[]): Promise<number> {
+  member.clock.timerFactor = 10;
+  try {
+    return await write(member, series);
+  } finally {
+    member.clock.timerFactor = 1;
+  }
+}
 
 test('five nodes hold a limit together, and accept an active series wherever it arrives, also with one away', async (t) => {
   const cluster = new TestCluster(await freePorts(5));
@@ -57,11 +70,11 @@ test('a leaving member applies the limits to what it and the others have accepte
   assert.equal(left.status, 204, await left.text());
   const assertNear = (count: number, expected: number): void => assert(Math.abs(count - expected) < 150, `${count}`);
 
-  assertNear(await write(cluster.at(4), many('early', 2000, 10_000)), 0);
-  assert.equal(await write(cluster.at(4), many('early', 500)), 500);
-  assertNear(await write(cluster.at(4), many('here', 2000)), 1000);
+  assertNear(await writePatiently(cluster.at(4), many('early', 2000, 10_000)), 0);
+  assert.equal(await writePatiently(cluster.at(4), many('early', 500)), 500);
+  assertNear(await writePatiently(cluster.at(4), many('here', 2000)), 1000);
   await write(cluster.at(0), many('elsewhere', 2000));
-  assertNear(await write(cluster.at(4), many('elsewhere', 2000, 10_000)), 0);
+  assertNear(await writePatiently(cluster.at(4), many('elsewhere', 2000, 10_000)), 0);
 
   await cluster.at(4).node.close();
   await cluster.startAgain(4);
@@ -69,13 +82,13 @@ test('a leaving member applies the limits to what it and the others have accepte
     async () => (await postWrite(cluster.at(4).url, writeBody(many('early', 1)))).ok,
     'the node takes writes',
   );
-  assertNear(await write(cluster.at(4), many('here', 2000, 10_000)), 0);
+  assertNear(await writePatiently(cluster.at(4), many('here', 2000, 10_000)), 0);
   const metrics = await (await fetch(`${cluster.at(4).url}/metrics`)).text();
   assert(Number(/^timbala_active_series (\S+)/m.exec(metrics)?.[1]) > 2700);
   assert(Number(/^timbala_series_limit_use_ratio (\S+)/m.exec(metrics)?.[1]) > 0.9);
   // Without the limit of the tenant, these would add 3,000 series.
   let acceptedCount = 0;
-  for (const metric of ['x', 'y', 'z']) acceptedCount += await write(cluster.at(4), many(metric, 1000));
+  for (const metric of ['x', 'y', 'z']) acceptedCount += await writePatiently(cluster.at(4), many(metric, 1000));
   assert(acceptedCount < 2000, `${acceptedCount}`);
   assert.equal((await dataOf<{ state: string }>(cluster.at(4), 'status/cluster')).state, 'leaving');
 });
