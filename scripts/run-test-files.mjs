@@ -1,6 +1,8 @@
 // Runs many test files in the order that it is given, with the output of test-reporter.mjs. Some files only wait, and others keep several
 // nodes busy. A fixed number at once would leave the machine idle at times, and starve the nodes at others. So a further file begins
 // while the processors have time to spare.
+//
+// Files with `.alone.` in their name run last, one at a time. They judge by how long a request takes, which a busy machine would decide.
 import { availableParallelism, cpus } from 'node:os';
 import { PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -16,13 +18,16 @@ const runningMax = 7;
 const lookMs = 500;
 const spareFractionMin = 0.12;
 
-const waiting = process.argv.slice(2);
+const runsAlone = (file) => file.includes('.alone.');
+const waiting = process.argv.slice(2).toSorted((a, b) => runsAlone(a) - runsAlone(b));
 const execArgv = ['./untracked-promises.mjs', './test-setup.mjs'].map(
   (file) => `--import=${import.meta.resolve(file)}`,
 );
 const events = new PassThrough({ objectMode: true });
 const counts = { passed: 0 };
 let runningCount = 0;
+
+const mayBegin = (countMax) => waiting.length > 0 && runningCount < (runsAlone(waiting[0]) ? 1 : countMax);
 
 async function runNext() {
   runningCount++;
@@ -32,7 +37,7 @@ async function runNext() {
     else events.write(event);
   }
   runningCount--;
-  if (waiting.length > 0 && runningCount < runningMin) void runNext();
+  if (mayBegin(runningMin)) void runNext();
   if (runningCount === 0) events.end({ type: 'test:summary', data: { counts, duration_ms: performance.now() } });
 }
 
@@ -42,11 +47,11 @@ let lastIdleMs = idleMs();
 setInterval(() => {
   const spareMs = idleMs() - lastIdleMs;
   lastIdleMs += spareMs;
-  if (waiting.length > 0 && runningCount < runningMax && spareMs > spareFractionMin * lookMs) void runNext();
+  if (mayBegin(runningMax) && spareMs > spareFractionMin * lookMs) void runNext();
 }, lookMs).unref();
 
 collectCpuTimes();
 // The reporter counts the files by these events.
 for (const file of waiting) events.write({ type: 'test:enqueue', data: { file } });
-for (let count = Math.min(runningMin, waiting.length); count > 0; count--) void runNext();
+while (mayBegin(runningMin)) void runNext();
 await pipeline(events, report, process.stdout, { end: false });

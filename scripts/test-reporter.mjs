@@ -75,7 +75,9 @@ class Run {
     const { error } = data.details;
     if (error.failureType === 'subtestsFailed') return undefined;
     this.#fileOf(data).failures.push({ name: data.name, error });
-    return `failed: ${data.name} (${pathOf(data)})\n`;
+    // The whole failure comes at the end of the run, which may be hours away.
+    const [firstLine] = String(reasonOf(error)).split('\n');
+    return `failed: ${data.name} (${pathOf(data)}): ${firstLine}\n`;
   }
 
   #noteEnd(data) {

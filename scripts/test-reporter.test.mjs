@@ -25,6 +25,7 @@ test('a run shows its failures and skips in full, and nothing of what has passed
   const { status, stdout } = runFiles(context, mixedFiles, { TIMBALA_TEST_SEED: '7' });
   assert.equal(status, 1);
   assert.match(stdout, /^4 of 4 files$/m);
+  assert.match(stdout, /^failed: inner \(bad\.test\.mjs\): Error: wrong value$/m);
   assert.match(
     stdout,
     /✖ inner\n +Error: wrong value[^]*a clue\n +To repeat it: TIMBALA_TEST_SEED=7 npm test -- bad\./,
@@ -56,4 +57,22 @@ test('every kind of skip is reported, and fails if the run expects only others',
   assert.equal(status, 1);
   assert.match(stdout, /✖ late\n.*UNEXPECTED_SKIP: no server\./);
   assert.match(stdout, / 5 failed, 1 skipped/);
+});
+
+test('a file that must run alone has no other beside it', (context) => {
+  const marking = (assertion) => `
+    import assert from 'node:assert/strict';
+    import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+    import { setTimeout as sleep } from 'node:timers/promises';
+    test('marks its run', async () => {
+      writeFileSync(process.pid + '.running', '');
+      await sleep(700);
+      const runningCount = readdirSync('.').filter((name) => name.endsWith('.running')).length;
+      ${assertion}
+      await sleep(700);
+      rmSync(process.pid + '.running');
+    });`;
+  const alone = marking('assert.equal(runningCount, 1);');
+  const files = { 'a.alone.test.mjs': alone, 'b.test.mjs': marking(''), 'c.alone.test.mjs': alone };
+  assert.match(runFiles(context, files, {}).stdout, /\n3 passed, 0 failed/);
 });

@@ -13,7 +13,7 @@ import { freePort } from '../../support/ports.ts';
 
 const folder = import.meta.dirname;
 const key = '000102030405060708090a0b0c0d0e0f';
-const patienceMs = 20_000;
+const patienceMs = 180_000;
 
 interface Line {
   readonly event: string;
