@@ -2,9 +2,10 @@
 // for that. The limits of merges are so low that each window has several parts, as on a node with terabytes.
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { dayMs, kib, minuteMs, SeededRandom, windowMs } from '../../src/base/index.ts';
+import { dayMs, kib, minuteMs, secondMs, SeededRandom, windowMs } from '../../src/base/index.ts';
 import type { ClusterNode } from '../../src/cluster/index.ts';
-import type { DiskFile } from '../../src/ports/index.ts';
+import { SystemClock } from '../../src/node/index.ts';
+import type { DiskFile, Timer } from '../../src/ports/index.ts';
 import { encodeWriteRequest, wrapSnappy } from '../../src/wire/index.ts';
 import { SimDisk } from '../../sim/disk.ts';
 import { freePort } from '../support/ports.ts';
@@ -32,9 +33,19 @@ class CountingDisk extends SimDisk {
   }
 }
 
+/**
+ * Puts off the compactor's rounds, which come every 15 seconds. A sender's round merges parts that are not adjacent, and rewrites those
+ * with dropped partitions. Those reads are no cost of the fill, and would count or not by the machine's speed.
+ */
+class ClockWithoutRounds extends SystemClock {
+  override setTimer(delayMs: number, callback: () => void): Timer {
+    return super.setTimer(delayMs < 15 * secondMs ? delayMs : dayMs, callback);
+  }
+}
+
 async function machineOf(name: string, port: number, peers: readonly string[]) {
   const disk = new CountingDisk();
-  const machine = await startMachine({ name, port, peers, disk, memory });
+  const machine = await startMachine({ name, port, peers, disk, memory, storageClock: new ClockWithoutRounds() });
   const node = await machine.found();
   after(() => machine.stop(node));
   return { ...machine, disk, node };

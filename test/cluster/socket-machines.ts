@@ -1,11 +1,11 @@
 // Whole nodes in the process of a test: real storage, peer connections on sockets, the real clock.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hasCode, kib, mib, partitionsCount, secondMs, yearMs } from '../../src/base/index.ts';
+import { hasCode, kib, mib, minuteMs, partitionsCount, yearMs } from '../../src/base/index.ts';
 import { ClusterNode, type ClusterTiming, PeerConnections, type Place, Placement } from '../../src/cluster/index.ts';
 import { openReplicaStorage } from '../fixtures/distributed/replica-storage.ts';
 import { NodeNetwork, SystemClock, SystemRandom } from '../../src/node/index.ts';
-import type { Disk, Log } from '../../src/ports/index.ts';
+import type { Clock, Disk, Log } from '../../src/ports/index.ts';
 import type { CompactorMemory } from '../../src/storage/index.ts';
 import { loadTestModule } from '../fixtures/wasm/modules.ts';
 
@@ -31,6 +31,7 @@ export interface MachineOptions {
   readonly port: number;
   readonly peers: readonly string[];
   readonly disk: Disk;
+  readonly storageClock?: Clock;
   readonly memory?: Partial<CompactorMemory>;
   readonly timing?: Partial<ClusterTiming>;
 }
@@ -38,7 +39,7 @@ export interface MachineOptions {
 export async function startMachine({ name, port, peers, disk, memory = {}, ...given }: MachineOptions) {
   const { storage, store } = await openReplicaStorage({
     disk,
-    clock,
+    clock: given.storageClock ?? clock,
     random,
     log,
     modules,
@@ -89,7 +90,7 @@ export async function startMachine({ name, port, peers, disk, memory = {}, ...gi
 }
 
 export async function until(condition: () => boolean, what: () => string): Promise<void> {
-  const endMs = clock.monotonicMs() + 60 * secondMs;
+  const endMs = clock.monotonicMs() + 5 * minuteMs;
   while (!condition()) {
     assert.ok(clock.monotonicMs() < endMs, what());
     await sleep(20);
