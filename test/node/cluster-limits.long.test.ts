@@ -2,23 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TestCluster } from '../fixtures/server/cluster.ts';
-import { isReady, postWrite, type TestNode, until, writeBody } from '../fixtures/server/node.ts';
+import { isReady, patiently, postWrite, type TestNode, until, writeBody } from '../fixtures/server/node.ts';
 import type { WriteSeries } from '../../src/wire/index.ts';
 import { freePorts } from '../support/ports.ts';
 import { countOf, dataOf, limitsOf, many, setLimits, write } from './limits-support.ts';
 
-/**
- * A member that waits two seconds in vain for the others accepts the series, because it must always ingest. Five nodes in one thread of
- * a busy machine can be that slow, so this member waits ten times as long.
- */
-async function writePatiently(member: TestNode, series: readonly WriteSeries[]): Promise<number> {
-  member.clock.timerFactor = 10;
-  try {
-    return await write(member, series);
-  } finally {
-    member.clock.timerFactor = 1;
-  }
-}
+/** A member that waits in vain for the others accepts the series, because it must always ingest. */
+const writePatiently = (member: TestNode, series: readonly WriteSeries[]): Promise<number> =>
+  patiently([member], () => write(member, series));
 
 test('five nodes hold a limit together, and accept an active series wherever it arrives, also with one away', async (t) => {
   const cluster = new TestCluster(await freePorts(5));

@@ -10,6 +10,7 @@ import {
   clusterStatusOf,
   isReady,
   oneSample,
+  patiently,
   postWrite,
   startTestNode,
   type TestNode,
@@ -113,7 +114,9 @@ test('deletes at several nodes at once are all acknowledged, also while a node i
   for (const round of [0, 1]) {
     if (round === 1) await cluster.at(3).node.close();
     const paths = Array.from({ length: 12 }, (_, index) => `tsdb/delete_series?match[]=metric_${round}_${index}`);
-    const answers = await Promise.all(paths.map((path, index) => post(cluster.at(index % 3), path)));
+    const answers = await patiently(cluster.nodes, () =>
+      Promise.all(paths.map((path, index) => post(cluster.at(index % 3), path))),
+    );
     assert.deepEqual(new Set(answers), new Set(['204']));
     for (const index of [0, 1, 2])
       assert.equal((await clusterStatusOf(cluster.at(index))).deletesCount, 12 * (round + 1));
