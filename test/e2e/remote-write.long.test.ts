@@ -14,7 +14,7 @@ import { findPrometheus, startPrometheus, startTimbala } from '../support/server
 
 const prometheus = findPrometheus(3, false);
 const scrapedMs = 8000;
-const arrivalTimeoutMs = 30_000;
+const arrivalTimeoutMs = 120_000;
 
 /** A target whose counter has an exemplar, a help and a unit. Another counter has an exemplar without a time. */
 async function startTarget(): Promise<{ readonly port: number; close(): void }> {

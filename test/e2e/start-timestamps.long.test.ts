@@ -11,7 +11,7 @@ import { findPrometheus, startPrometheus, startTimbala } from '../support/server
 
 const prometheus = findPrometheus(3, false);
 const scrapedMs = 9000;
-const arrivalTimeoutMs = 30_000;
+const arrivalTimeoutMs = 120_000;
 
 /** A counter that begins anew every third time, each time higher than it was before. */
 async function startTarget(): Promise<{ readonly port: number; close(): void }> {

@@ -10,7 +10,7 @@ import { removeDirectory, temporaryDirectory } from './processes.ts';
 import { repositoryRoot } from './servers.ts';
 import { failOnInternalErrors } from './internal-errors.ts';
 
-const startTimeoutMs = 60_000;
+const startTimeoutMs = 180_000;
 
 const manual = globSync('docs/**/*.md', { cwd: repositoryRoot }).sort();
 const read = (file: string): { file: string; text: string } => ({

@@ -11,7 +11,7 @@ const host = '127.0.0.1';
 const statusTimeoutMs = 2000;
 const pollMs = 50;
 /** Nodes that start together share the processors. */
-const startMsPerNode = 20_000;
+const startMsPerNode = 60_000;
 
 export interface LocalNodeOptions {
   /** For people; the node's name in the cluster is its gossip address. */

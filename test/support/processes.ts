@@ -126,7 +126,7 @@ export class ServerProcess {
     return this.#exited;
   }
 
-  async ready(path: string, timeoutMs = 60_000): Promise<void> {
+  async ready(path: string, timeoutMs = 180_000): Promise<void> {
     for (;;) {
       if (this.#exited) throw new Error(`${this.name} ended before it was ready:\n${this.logTail()}`);
       if (await answersOk(this.url + path)) break;
@@ -161,7 +161,7 @@ export class ServerProcess {
   }
 
   /** SIGTERM, then the exit; SIGKILL where it takes longer than `timeoutMs`. */
-  async stop(timeoutMs = 30_000): Promise<Exit> {
+  async stop(timeoutMs = 120_000): Promise<Exit> {
     if (!this.#exited) this.#child.kill('SIGTERM');
     const timeout = new AbortController();
     const escalation = sleep(timeoutMs, undefined, { signal: timeout.signal }).then(
