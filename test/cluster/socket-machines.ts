@@ -1,7 +1,7 @@
 // Whole nodes in the process of a test: real storage, peer connections on sockets, the real clock.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hasCode, kib, mib, minuteMs, partitionsCount, yearMs } from '../../src/base/index.ts';
+import { hasCode, kib, mib, partitionsCount, secondMs, yearMs } from '../../src/base/index.ts';
 import { ClusterNode, type ClusterTiming, PeerConnections, type Place, Placement } from '../../src/cluster/index.ts';
 import { openReplicaStorage } from '../fixtures/distributed/replica-storage.ts';
 import { NodeNetwork, SystemClock, SystemRandom } from '../../src/node/index.ts';
@@ -90,7 +90,7 @@ export async function startMachine({ name, port, peers, disk, memory = {}, ...gi
 }
 
 export async function until(condition: () => boolean, what: () => string): Promise<void> {
-  const endMs = clock.monotonicMs() + 5 * minuteMs;
+  const endMs = clock.monotonicMs() + 60 * secondMs;
   while (!condition()) {
     assert.ok(clock.monotonicMs() < endMs, what());
     await sleep(20);

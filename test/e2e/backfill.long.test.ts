@@ -14,7 +14,7 @@ import { metricKey, PrometheusApi, type QueryData } from '../support/prometheus-
 import { startTimbala } from '../support/servers.ts';
 
 const daysCount = 10;
-const deletionTimeoutMs = 120_000;
+const deletionTimeoutMs = 30_000;
 const endMs = Math.floor(Date.now() / dayMs) * dayMs;
 const queries = [
   'sum by (handler) (rate(http_requests_total[1h]))',

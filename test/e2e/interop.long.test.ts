@@ -20,7 +20,7 @@ const writingMs = 1000 * Number(process.env['TIMBALA_TEST_INTEROP_SECONDS'] ?? 6
 const windowSeconds = Math.floor(writingMs / 1000) - 10;
 const firstSampleTimeoutMs = 120_000;
 /** Prometheus sends a batch that is not full after 5 s. */
-const inFlightTimeoutMs = 120_000;
+const inFlightTimeoutMs = 20_000;
 const allSeries = '{job="prometheus"}';
 const toleranceBefore3 = 1e-9;
 

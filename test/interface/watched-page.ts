@@ -46,7 +46,7 @@ export class WatchedPage {
 
   static async open(browser: Browser, url: string, options: BrowserContextOptions = {}): Promise<WatchedPage> {
     const context = await browser.newContext({ locale: 'en-US', viewport: { width: 1280, height: 800 }, ...options });
-    context.setDefaultTimeout(120_000);
+    context.setDefaultTimeout(45_000);
     const watched = new WatchedPage(await context.newPage());
     await watched.page.goto(url);
     return watched;

@@ -161,7 +161,7 @@ export class ServerProcess {
   }
 
   /** SIGTERM, then the exit; SIGKILL where it takes longer than `timeoutMs`. */
-  async stop(timeoutMs = 120_000): Promise<Exit> {
+  async stop(timeoutMs = 30_000): Promise<Exit> {
     if (!this.#exited) this.#child.kill('SIGTERM');
     const timeout = new AbortController();
     const escalation = sleep(timeoutMs, undefined, { signal: timeout.signal }).then(
