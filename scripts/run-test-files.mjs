@@ -2,7 +2,7 @@
 // nodes busy. A fixed number at once would leave the machine idle at times, and starve the nodes at others. So a further file begins
 // while the processors have time to spare.
 //
-// Files with `.alone.` in their name run last, one at a time. They judge by how long a request takes, which a busy machine would decide.
+// Files with `.alone.` in their name run last, one at a time.
 import { availableParallelism, cpus } from 'node:os';
 import { PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -10,7 +10,7 @@ import { run } from 'node:test';
 import { failUnexpectedSkip } from './skips.mjs';
 import report from './test-reporter.mjs';
 import { collectCpuTimes } from './test-times.mjs';
-import { hangMs } from './tiers.mjs';
+import { hangMs, runsAlone } from './tiers.mjs';
 
 const runningMin = Math.min(availableParallelism(), 6);
 /** Some files take gigabytes. */
@@ -18,7 +18,6 @@ const runningMax = 7;
 const lookMs = 500;
 const spareFractionMin = 0.12;
 
-const runsAlone = (file) => file.includes('.alone.');
 const waiting = process.argv.slice(2).toSorted((a, b) => runsAlone(a) - runsAlone(b));
 const execArgv = ['./untracked-promises.mjs', './test-setup.mjs'].map(
   (file) => `--import=${import.meta.resolve(file)}`,

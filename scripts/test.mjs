@@ -11,7 +11,7 @@ import { buildProgram } from './build-program.mjs';
 import { changedFiles, furtherTests, testsReaching } from './changed.mjs';
 import { gateFiles } from './gate.mjs';
 import { root } from './runtime.mjs';
-import { hangMs, longFiles, partOf, quickFiles, slowestFirst, testFilesIn } from './tiers.mjs';
+import { hangMs, longFiles, partOf, quickFiles, runsAlone, slowestFirst, testFilesIn } from './tiers.mjs';
 
 const lanesFolders = ['test/engine', 'test/crash', 'test/differential'];
 
@@ -66,7 +66,7 @@ const withEachTest = [
   `--import=${import.meta.resolve('./test-setup.mjs')}`,
   '--test',
   `--test-timeout=${hangMs}`,
-  '--test-concurrency=3',
+  `--test-concurrency=${files.some(runsAlone) ? 1 : 3}`,
   '--test-reporter=spec',
 ];
 const runner = isWhole ? ['scripts/run-test-files.mjs'] : withEachTest;

@@ -9,6 +9,9 @@ export const testFilesIn = (folder) => globSync(`${folder}/**/*.test.{ts,mjs}`, 
 
 const isLong = (file) => file.includes('.long.test.');
 
+/** Such a file judges by how long something takes, which a busy machine would decide. */
+export const runsAlone = (file) => file.includes('.alone.');
+
 export const quickFiles = () => testFolders.flatMap(testFilesIn).filter((file) => !isLong(file));
 
 export const longFiles = () => testFolders.flatMap(testFilesIn).filter(isLong);
